@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 
 /// The directory in which `wg` finds the sockets of userspace implementations.
 pub const SOCKET_DIR: &str = "/var/run/wireguard";
-/// The overhead over IPv6 is 80 bytes: 1,500 − 80. Also the default of `wg-quick`.
+/// The default MTU, as in `wg-quick`: 1,500 bytes minus WireGuard's overhead of 80 bytes over IPv6.
 pub const DEFAULT_MTU: u16 = 1420;
 
 /// Caps the default worker count. One worker serves a peer at a time, so more workers help only with more peers.
@@ -55,7 +55,7 @@ impl AgentSettings {
 /// Why an agent cannot start or continue.
 #[derive(Debug, thiserror::Error)]
 pub enum AgentError {
-    /// Linux does not accept the name.
+    /// Linux does not accept the interface name.
     #[error(
         "`{0}` is not a valid interface name: use 1 to 15 bytes, without white space, `/`, `:` \
          and `%`"
@@ -67,7 +67,7 @@ pub enum AgentError {
          /dev/net/tun, and a name that is not in use)"
     )]
     Interface {
-        /// Its name.
+        /// The name of the interface.
         name: String,
         /// The system's error.
         source: io::Error,
@@ -84,7 +84,7 @@ pub enum AgentError {
     /// The configuration socket cannot be created.
     #[error("cannot create the configuration socket {path}: {source}")]
     Socket {
-        /// Its path.
+        /// The path of the socket.
         path: PathBuf,
         /// The system's error.
         source: io::Error,
@@ -220,7 +220,7 @@ impl WorkerPool {
             .name(format!("mesh-{index}"))
             .spawn(move || {
                 let result = worker::PacketWorker::new(index, queue, wake, &shared).run();
-                // Also dropped in a panic, so the controlling thread is always notified.
+                // The sender is also dropped in a panic, so the controlling thread is always notified.
                 drop(exit_sender);
                 result
             })

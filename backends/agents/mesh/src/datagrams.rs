@@ -7,9 +7,9 @@
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 
-/// The most datagrams of one train: `UDP_MAX_SEGMENTS` of Linux before 6.9, which raised it to 128.
+/// The maximum number of datagrams in a train: `UDP_MAX_SEGMENTS` of Linux before 6.9, which raised it to 128.
 const TRAIN_DATAGRAMS: usize = 64;
-/// The most bytes of one train: the largest UDP payload over IPv4 (65,535 − 20 − 8).
+/// The maximum size of a train in bytes: the largest UDP payload over IPv4 (65,535 − 20 − 8).
 const TRAIN_BYTES: usize = 65_507;
 
 /// The addresses of a path to a peer.
@@ -31,6 +31,7 @@ impl From<SocketAddr> for PeerEndpoint {
 struct DatagramTrain {
     to: PeerEndpoint,
     bytes: Range<usize>,
+    /// The size of each datagram except the last, which may be shorter.
     stride: usize,
     count: usize,
 }
@@ -46,7 +47,7 @@ impl DatagramTrain {
     }
 }
 
-/// Datagrams in the order of sending. Its memory is reused for the next batch.
+/// Datagrams in the order of sending. The memory is reused for the next batch.
 #[derive(Default)]
 pub struct DatagramBatch {
     bytes: Vec<u8>,

@@ -17,6 +17,7 @@ use quorate_model::mesh::MeshKey;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+/// A peer behind its own lock. The key is outside the lock, so that it can be read without locking.
 struct PeerCell {
     key: MeshKey,
     peer: Mutex<TunnelPeer>,
@@ -35,6 +36,7 @@ pub struct Device {
     private_key: Option<PrivateKey>,
     identity: Option<DeviceIdentity>,
     peers: BTreeMap<MeshKey, Arc<PeerCell>>,
+    /// The peers by tunnel index, which incoming datagrams carry in their receiver index.
     by_index: HashMap<u32, Arc<PeerCell>>,
     allowed: AllowedIps<Arc<PeerCell>>,
     next_index: u32,

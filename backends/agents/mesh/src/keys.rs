@@ -9,11 +9,11 @@ use std::fmt;
 use std::str::FromStr;
 use x25519_dalek::{PublicKey, StaticSecret};
 
-/// The private half of a peer's key (Curve25519), wiped from memory when dropped.
+/// A peer's private key (Curve25519), wiped from memory when dropped.
 #[derive(Clone)]
 pub struct PrivateKey(StaticSecret);
 
-/// An invalid private key. The error does not repeat the text, which may be almost a key.
+/// An invalid private key. The error does not quote the input, which may contain most of a real key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a WireGuard private key: 44 characters of base64 are expected")]
 pub struct InvalidPrivateKey;
@@ -50,7 +50,7 @@ impl PrivateKey {
         STANDARD.encode(self.0.as_bytes())
     }
 
-    /// The public half.
+    /// Returns the public key.
     #[must_use]
     pub fn public(&self) -> MeshKey {
         MeshKey(PublicKey::from(&self.0).to_bytes())

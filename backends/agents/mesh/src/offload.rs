@@ -27,7 +27,7 @@ const TCP_CWR: u8 = 0x80;
 pub(crate) const TCP_FLAGS: usize = 13;
 pub(crate) const TCP_CHECKSUM: usize = 16;
 const UDP_CHECKSUM: usize = 6;
-/// The longest headers: IPv4 with options, or IPv6 with a few extensions, and TCP with options.
+/// The size limit of a packet's headers: IPv4 with options, or IPv6 with a few extensions, and TCP with options.
 const HEADERS_MAX: usize = 256;
 
 /// A packet that contradicts its offload header.
@@ -35,7 +35,7 @@ const HEADERS_MAX: usize = 256;
 #[error("the packet's offload header does not fit the packet: {0}")]
 pub struct MalformedPacket(&'static str);
 
-/// The work that the kernel left for a packet.
+/// The processing that the kernel has offloaded to the agent for one packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Offload {
     /// The packet is complete.
@@ -92,7 +92,7 @@ impl Offload {
 /// Completes a packet, and passes the resulting packets to `emit`, in order. Overwrites the packet's bytes.
 ///
 /// # Errors
-/// If the packet contradicts its header. Then `emit` was not called.
+/// If the packet contradicts its header. In that case `emit` is not called.
 pub fn split(
     packet: &mut [u8],
     offload: Offload,

@@ -16,7 +16,7 @@ use crate::offload::{
 use std::ops::Range;
 use tun_rs::{VirtioNetHdr, checksum};
 
-/// The most pieces of one frame. With the default MTU of 1,420 bytes, 48 fill the largest packet.
+/// The maximum number of pieces in a frame. With the default MTU of 1,420 bytes, 48 pieces fill the largest packet.
 pub const FRAME_PIECES: usize = 64;
 /// The number of most recent frames that are searched for a segment's flow.
 const SEARCH_DEPTH: usize = 16;
@@ -48,12 +48,13 @@ struct TcpFlow {
     closed: bool,
 }
 
-/// Packets in the order of writing. Its memory is reused for the next batch.
+/// Packets in the order of writing. The memory is reused for the next batch.
 pub struct PacketBatch {
     join: bool,
     bytes: Vec<u8>,
     len: usize,
     frames: Vec<PacketFrame>,
+    /// The number of `frames` in use. The others are kept for their allocations.
     frame_count: usize,
 }
 
@@ -121,7 +122,8 @@ impl PacketBatch {
         self.frame_count += 1;
     }
 
-    /// Returns the newest frame in the flow of the segment at offset `at`. Joining an older one would reorder the flow.
+    /// Returns the newest frame in the flow of the segment at offset `at`. Joining an older frame would reorder the
+    /// flow.
     fn frame_of(&self, at: usize, segment: TcpSegment) -> Option<usize> {
         let oldest = self.frame_count.saturating_sub(SEARCH_DEPTH);
         let mut newest = (oldest..self.frame_count).rev();
@@ -233,7 +235,7 @@ fn parse_segment(packet: &[u8]) -> Option<TcpSegment> {
     let version = packet.first()? >> 4;
     let (ip_len, len) = match version {
         4 if packet.len() >= 40 && packet[0] == 0x45 => {
-            // More fragments, or an offset.
+            // A fragment has the More Fragments flag or a fragment offset.
             let fragment = packet[6] & 0x3f != 0 || packet[7] != 0;
             let len = usize::from(u16::from_be_bytes([packet[2], packet[3]]));
             (packet[9] == PROTOCOL_TCP && !fragment).then_some((20, len))?
@@ -260,7 +262,7 @@ fn parse_segment(packet: &[u8]) -> Option<TcpSegment> {
     })
 }
 
-/// Whether addresses and ports are equal.
+/// Whether two packets have the same addresses and ports. `start` is the offset of the TCP header.
 fn same_flow(a: &[u8], b: &[u8], start: usize) -> bool {
     let addresses = if start == 20 { 12..20 } else { 8..40 };
     let ports = start..start + 4;

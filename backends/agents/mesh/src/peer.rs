@@ -19,8 +19,9 @@ use std::time::Duration;
 
 /// Bytes that encryption adds to a packet: type, receiver, counter and tag.
 pub(crate) const OVERHEAD_BYTES: usize = 32;
-/// The longest message except data: a handshake initiation.
+/// The size of the longest control message: a handshake initiation.
 const MESSAGE_BYTES: usize = 148;
+/// WireGuard message types, which are the first byte of a datagram.
 const RESPONSE: u8 = 2;
 const COOKIE_REPLY: u8 = 3;
 const DATA: u8 = 4;
@@ -42,9 +43,8 @@ pub(crate) struct DeviceIdentity {
     pub(crate) limiter: Arc<RateLimiter>,
 }
 
-/// The tunnel with the previous preshared key. The key matters for handshakes only: data uses the
-/// old session until a handshake with the new key succeeds. All handshakes belong to the new
-/// tunnel.
+/// The tunnel with the previous preshared key. A preshared key is used only in handshakes: data uses the old session
+/// until a handshake with the new key succeeds. All handshakes belong to the new tunnel.
 struct FormerTunnel {
     index: u32,
     tunnel: Tunn,
@@ -104,7 +104,7 @@ impl TunnelPeer {
         self.create_tunnel(identity, index);
     }
 
-    /// Like [`Self::reset_tunnel`], but an established session is used until there is a new one.
+    /// Like [`Self::reset_tunnel`], but an established session is used until a new session exists.
     pub(crate) fn replace_tunnel(&mut self, identity: Option<&DeviceIdentity>, index: u32) {
         let has_session = |tunnel: &Tunn| tunnel.time_since_last_handshake().is_some();
         if let Some(tunnel) = self.tunnel.take_if(|tunnel| has_session(tunnel)) {

@@ -15,7 +15,7 @@ use std::time::Duration;
 pub const ERRNO_INVALID: i32 = 22;
 /// `E2BIG`: the request is too long.
 pub const ERRNO_TOO_LONG: i32 = 7;
-/// `EIO`: the host refused without an error number.
+/// `EIO`: the operating system reported an error without an error number.
 pub const ERRNO_IO: i32 = 5;
 
 /// A request.
@@ -30,7 +30,7 @@ pub enum UapiRequest {
 /// A change of a device; `None` leaves a value as it is.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeviceChange {
-    /// The new key, or no key.
+    /// The new private key. `Some(None)` removes the key.
     pub private_key: Option<Option<PrivateKey>>,
     /// UDP port to listen on; 0 for any.
     pub listen_port: Option<u16>,
@@ -45,21 +45,21 @@ pub struct DeviceChange {
 /// A change of one peer; `None` leaves a value as it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerChange {
-    /// Its public key.
+    /// The peer's public key.
     pub key: MeshKey,
     /// Whether the peer is removed.
     pub remove: bool,
     /// Whether an unknown peer is ignored instead of added.
     pub update_only: bool,
-    /// The new preshared key, or no key.
+    /// The new preshared key. `Some(None)` removes the key.
     pub preshared_key: Option<Option<PresharedKey>>,
-    /// Its endpoint, until it sends from another one.
+    /// The peer's endpoint, which is used until the peer sends from another address.
     pub endpoint: Option<SocketAddr>,
-    /// Seconds without traffic after which an empty packet is sent; 0 for never.
+    /// The persistent keepalive interval in seconds; 0 disables it.
     pub keepalive_s: Option<u16>,
-    /// Whether its allowed IPs are removed first.
+    /// Whether the peer's allowed IPs are removed first.
     pub replace_allowed: bool,
-    /// Changes of its allowed IPs: `true` adds a network, and `false` removes it.
+    /// Changes to the peer's allowed IPs: `true` adds a network, and `false` removes it.
     pub allowed: Vec<(IpNet, bool)>,
 }
 
@@ -83,34 +83,34 @@ impl PeerChange {
 /// The state of a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceView {
-    /// Its key.
+    /// The device's private key.
     pub private_key: Option<PrivateKey>,
-    /// UDP port it listens on.
+    /// The UDP port that the device listens on.
     pub listen_port: u16,
-    /// The fwmark of its datagrams; 0 for none.
+    /// The fwmark of the device's datagrams; 0 for none.
     pub fwmark: u32,
-    /// Its peers, in order of key.
+    /// The peers, sorted by public key.
     pub peers: Vec<PeerView>,
 }
 
 /// The state of a peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerView {
-    /// Its public key.
+    /// The peer's public key.
     pub key: MeshKey,
-    /// Its preshared key.
+    /// The peer's preshared key.
     pub preshared_key: Option<PresharedKey>,
-    /// Its endpoint.
+    /// The peer's endpoint.
     pub endpoint: Option<SocketAddr>,
     /// The time of the last handshake, since 1970.
     pub last_handshake: Option<Duration>,
-    /// Bytes of datagrams received from it.
+    /// Bytes of datagrams received from the peer.
     pub rx_bytes: u64,
-    /// Bytes of datagrams sent to it.
+    /// Bytes of datagrams sent to the peer.
     pub tx_bytes: u64,
-    /// Seconds without traffic after which an empty packet is sent; 0 for never.
+    /// The persistent keepalive interval in seconds; 0 disables it.
     pub keepalive_s: u16,
-    /// Its allowed IPs.
+    /// The peer's allowed IPs.
     pub allowed: Vec<IpNet>,
 }
 

@@ -1,6 +1,6 @@
 //! The controlling thread: configuration requests, timers, signals.
 //!
-//! Does not parse requests; [`crate::uapi`] does.
+//! Requests are parsed in [`crate::uapi`].
 
 use super::sockets::SocketSet;
 use super::{AgentError, AgentSettings, AgentState, WorkerPool};
@@ -19,9 +19,9 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::MissedTickBehavior;
 
-/// boringtun's timers need to be updated about this often.
+/// The interval at which boringtun's timers are updated.
 const TICK: Duration = Duration::from_millis(250);
-/// Enough for ten thousand peers.
+/// The size limit of a configuration request, which is enough for ten thousand peers.
 const MAX_REQUEST_BYTES: u64 = 4 << 20;
 
 /// Why the agent stops.

@@ -5,9 +5,9 @@ use std::io;
 use tun_rs::{DeviceBuilder, Layer, SyncDevice};
 
 /// `EBADFD`: the error of reads and writes after the interface was removed.
-const REMOVED: i32 = 77;
+const ERRNO_REMOVED: i32 = 77;
 /// `EIO`: the error of writes while the interface is down.
-const DOWN: i32 = 5;
+const ERRNO_DOWN: i32 = 5;
 
 /// One queue of the interface, non-blocking.
 pub(super) struct TunQueue {
@@ -16,7 +16,7 @@ pub(super) struct TunQueue {
     pub(super) offload: bool,
 }
 
-/// Refuses names that Linux refuses (`dev_valid_name`), and `%`, which it replaces.
+/// Rejects names that Linux rejects (`dev_valid_name`), and names with `%`, which Linux replaces.
 pub(super) fn check_name(name: &str) -> Result<(), AgentError> {
     let is_forbidden = |c: char| "/:%".contains(c) || c.is_whitespace() || c.is_control();
     if name.is_empty()
@@ -64,13 +64,13 @@ pub(super) fn open(settings: &AgentSettings, workers: usize) -> Result<Vec<TunQu
 }
 
 pub(super) fn is_removed(error: &io::Error) -> bool {
-    error.raw_os_error() == Some(REMOVED)
+    error.raw_os_error() == Some(ERRNO_REMOVED)
 }
 
 /// Whether only this packet failed, and the next one may succeed.
 pub(super) fn is_transient(error: &io::Error) -> bool {
     let transient = [
-        DOWN,
+        ERRNO_DOWN,
         nix::libc::EINVAL,
         nix::libc::ENOBUFS,
         nix::libc::ENOMEM,

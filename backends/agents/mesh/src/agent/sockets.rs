@@ -20,7 +20,7 @@ const PORT_TRIES: usize = 10;
 /// The sockets of one worker.
 pub(super) struct WorkerSockets {
     pub(super) v4: TunnelSocket,
-    /// None on a host without IPv6.
+    /// `None` on a host without IPv6.
     pub(super) v6: Option<TunnelSocket>,
 }
 

@@ -1,6 +1,6 @@
 //! A thread that forwards packets in both directions, in batches.
 //!
-//! It knows neither keys nor peers, and makes no decision about a packet.
+//! A worker knows neither keys nor peers, and makes no decision about a packet.
 
 use super::AgentState;
 use super::interface::{self, TunQueue};
@@ -15,12 +15,12 @@ use std::os::fd::AsFd;
 use std::sync::Arc;
 
 /// The size limit of a packet, and of a *train*: a run of datagrams that the kernel delivers in one buffer.
-const LARGEST_BYTES: usize = 65_536;
+const MAX_PACKET_BYTES: usize = 65_536;
 const TRAINS_PER_CALL: usize = 8;
 /// The maximum number of packets that are read from the interface before the sockets are polled again.
 const READS_PER_BATCH: usize = 64;
 /// Once this many encrypted bytes are pending, they are sent without waiting for more packets.
-const SEND_BYTES: usize = 60_000;
+const SEND_THRESHOLD_BYTES: usize = 60_000;
 
 pub(super) struct PacketWorker<'a> {
     index: usize,
@@ -57,8 +57,8 @@ impl<'a> PacketWorker<'a> {
             wake,
             shared,
             sockets: shared.sockets(),
-            packet: vec![0; HEADER_BYTES + LARGEST_BYTES],
-            trains: vec![0; TRAINS_PER_CALL * LARGEST_BYTES],
+            packet: vec![0; HEADER_BYTES + MAX_PACKET_BYTES],
+            trains: vec![0; TRAINS_PER_CALL * MAX_PACKET_BYTES],
             to_network: DatagramBatch::default(),
             to_host,
         }
@@ -142,7 +142,7 @@ impl<'a> PacketWorker<'a> {
             let device = self.shared.device();
             let _dropped = device.outbound(packet, offload, &now, &mut self.to_network);
             drop(device);
-            if self.to_network.pending_bytes() >= SEND_BYTES {
+            if self.to_network.pending_bytes() >= SEND_THRESHOLD_BYTES {
                 self.send();
             }
         }
@@ -153,7 +153,10 @@ impl<'a> PacketWorker<'a> {
     /// Decrypts the datagrams from the network, and passes the packets to the host.
     fn inbound(&mut self, udp: &TunnelSocket) -> io::Result<()> {
         let mut metadata = [RecvMeta::default(); TRAINS_PER_CALL];
-        let mut slices = self.trains.chunks_mut(LARGEST_BYTES).map(IoSliceMut::new);
+        let mut slices = self
+            .trains
+            .chunks_mut(MAX_PACKET_BYTES)
+            .map(IoSliceMut::new);
         let mut buffers: [_; TRAINS_PER_CALL] =
             std::array::from_fn(|_| slices.next().expect("a buffer for each train"));
         let count = match udp.receive(&mut buffers, &mut metadata) {
@@ -164,7 +167,7 @@ impl<'a> PacketWorker<'a> {
         let now = self.shared.now();
         for (metadata, bytes) in metadata[..count]
             .iter()
-            .zip(self.trains.chunks(LARGEST_BYTES))
+            .zip(self.trains.chunks(MAX_PACKET_BYTES))
         {
             let from = PeerEndpoint {
                 remote: metadata.addr,

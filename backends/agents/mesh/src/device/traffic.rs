@@ -15,7 +15,7 @@ impl Device {
     /// Encrypts a packet from the host, which may be a large packet that contains many segments.
     ///
     /// # Errors
-    /// If the packet contradicts its offload header. Then nothing is sent.
+    /// If the packet contradicts its offload header. In that case nothing is sent.
     pub fn outbound(
         &self,
         packet: &mut [u8],
@@ -112,10 +112,11 @@ impl Device {
             Err(TunnResult::WriteToNetwork(cookie)) => return net.push(from, cookie),
             Err(_) => return,
         };
-        let Ok(half) = parse_handshake_anon(&identity.secret, &identity.public, &message) else {
+        let Ok(initiator) = parse_handshake_anon(&identity.secret, &identity.public, &message)
+        else {
             return;
         };
-        if let Some(cell) = self.peers.get(&MeshKey(half.peer_static_public)) {
+        if let Some(cell) = self.peers.get(&MeshKey(initiator.peer_static_public)) {
             let is_allowed = |source| self.is_allowed_source(source, cell);
             cell.lock()
                 .open(datagram, from, now, is_allowed, (net, host));

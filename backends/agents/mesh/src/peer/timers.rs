@@ -6,7 +6,7 @@ use boringtun::noise::{Tunn, TunnResult};
 use std::time::Duration;
 
 const INITIATION: u8 = 1;
-/// If data was received and nothing was sent for this long, an empty packet is due (whitepaper, section 6.5).
+/// If data was received and nothing was sent for this long, a keepalive is due (whitepaper, section 6.5).
 const PASSIVE_KEEPALIVE: Duration = Duration::from_secs(10);
 /// If data was sent and nothing was received for this long, a handshake is due: 10 s in which the peer must respond,
 /// and 5 s for the response to a handshake (whitepaper, sections 6.1 and 6.5).
@@ -63,7 +63,7 @@ impl TunnelPeer {
         }
     }
 
-    /// Sends a keepalive as soon as it is enabled, which opens a path through a NAT.
+    /// Sends a keepalive as soon as persistent keepalive is enabled, which opens a path through a NAT.
     pub(crate) fn start_keepalive(&mut self, now: &ClockReading, out: &mut DatagramBatch) {
         let to = self.endpoint;
         let (Some(tunnel), Some(to)) = (self.data_tunnel(), to) else {
@@ -79,7 +79,7 @@ fn keep_alive(tunnel: &mut Tunn, buffer: &mut [u8]) -> Option<usize> {
     message_length(if tunnel.time_since_last_handshake().is_some() {
         tunnel.encapsulate(&[], buffer)
     } else {
-        // An empty packet would only fill the queue.
+        // Without a session, boringtun would only queue a keepalive, so start a handshake instead.
         tunnel.format_handshake_initiation(buffer, false)
     })
 }

@@ -33,8 +33,8 @@ sockopt_impl!(
     libc::c_int
 );
 
-/// Creates quinn-udp's state, and allows fragmentation again. quinn-udp forbids it, because QUIC measures its path MTU,
-/// but WireGuard and its kernel implementation allow it.
+/// Creates quinn-udp's state, and allows fragmentation again. quinn-udp disables fragmentation because QUIC discovers
+/// its path MTU, but WireGuard and its kernel implementation allow fragmentation.
 fn fresh_state(socket: &Socket) -> io::Result<UdpSocketState> {
     let state = UdpSocketState::new(UdpSockRef::from(socket))?;
     if socket.local_addr()?.is_ipv6() {
@@ -59,8 +59,8 @@ impl TunnelSocket {
         if address.is_ipv6() {
             socket.set_only_v6(true)?;
         }
-        // The first socket binds exclusively, so that a port of another process is refused. Later
-        // ones share it.
+        // The first socket binds exclusively, so that binding fails if another process has the port. Later sockets
+        // share the port.
         if shared {
             socket.set_reuse_port(true)?;
         }
@@ -84,8 +84,8 @@ impl TunnelSocket {
         self.state.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Resets what quinn-udp concluded from errors. It interprets EINVAL as a kernel without segmentation offload, but
-    /// a local address that was removed causes the same error.
+    /// Resets what quinn-udp concluded from errors. quinn-udp interprets EINVAL as a kernel without segmentation
+    /// offload, but a local address that was removed causes the same error.
     pub(super) fn reset_state(&self) -> io::Result<()> {
         let fresh = fresh_state(&self.socket)?;
         *self.state.write().unwrap_or_else(PoisonError::into_inner) = fresh;
@@ -120,7 +120,7 @@ impl TunnelSocket {
         Ok(())
     }
 
-    /// Sends with one system call, and tries once more if the buffer was full.
+    /// Sends with one system call, and retries once if the buffer was full.
     fn send_at_once(
         &self,
         state: &UdpSocketState,
