@@ -18,7 +18,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The most CNAMEs that are followed. A longer chain is an error in the zone.
+/// The maximum number of CNAMEs that are followed. A longer chain is an error in the zone.
 const CNAMES_MAX: usize = 8;
 
 /// The increment of SplitMix64's state between two draws.
@@ -43,7 +43,7 @@ impl AnswerOrder {
 /// Shuffles `count` records by swapping pairs. `seed` determines the order.
 pub(crate) fn shuffle(count: usize, seed: u64, mut swap: impl FnMut(usize, usize)) {
     let mut state = seed;
-    // Fisher-Yates shuffle. The bias of the remainder is below 2^-50 for realistic sets.
+    // Fisher-Yates shuffle. The modulo bias is below 2^-50 for realistic sets.
     for left in (1..count).rev() {
         state = state.wrapping_add(SPLITMIX_INCREMENT);
         let other = mix(state) % (left as u64 + 1);
@@ -51,7 +51,7 @@ pub(crate) fn shuffle(count: usize, seed: u64, mut swap: impl FnMut(usize, usize
     }
 }
 
-/// A zone that answers in a new order each time, without unhealthy addresses.
+/// A zone that shuffles the records of each answer and omits unhealthy addresses.
 pub(crate) struct RoundRobin {
     /// The zone's name.
     pub(crate) apex: LowerName,
@@ -99,7 +99,7 @@ impl RoundRobin {
             owner = Cow::Borrowed(target);
             current_name = Cow::Owned(LowerName::new(target));
             match self.zones.innermost(&current_name) {
-                Some(inside) => zone = inside,
+                Some(target_zone) => zone = target_zone,
                 // The resolver follows the rest of the chain.
                 None => return answer,
             }

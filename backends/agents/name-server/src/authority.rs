@@ -1,4 +1,4 @@
-//! Zones, health and rate limit together: the name server without sockets.
+//! The name server without its sockets: combines zones, address health and the rate limit.
 //!
 //! Queries are answered from [`ServedZones`], which is immutable; [`Authority`] builds a new one when the zones or the
 //! health of an address change. A simulator uses both in the same way as the server.
@@ -36,7 +36,7 @@ pub struct Authority {
     zones: Arc<DnsZones>,
     health: HealthTracker,
     unhealthy_sets: BTreeSet<String>,
-    /// Kept when the zones or health change.
+    /// The random sequence that orders records. It continues when the zones or their health change.
     order: Arc<AnswerOrder>,
 }
 

@@ -116,7 +116,7 @@ impl HealthCheck {
         let is_tcp = self.protocol == CheckProtocol::Tcp;
         let has_http_fields = self.path.is_some() || self.host.is_some() || !self.status.is_empty();
         let path = self.path.as_deref().unwrap_or("/");
-        let is_invalid = |is_invalid: &u16| !(100..600).contains(is_invalid);
+        let is_invalid = |status: &u16| !(100..600).contains(status);
         if self.port == 0 {
             return Some(("port 0 cannot be checked", "use the load balancer's port"));
         }

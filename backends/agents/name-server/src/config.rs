@@ -169,8 +169,8 @@ pub fn load(text: &[u8]) -> Result<(DnsConfig, DnsZones), Vec<Diagnostic>> {
     }
 }
 
-/// Whether a text is meant as a configuration, even if it has errors. Manifests and scenarios have a `kind`, and none
-/// of these fields.
+/// Whether a text is meant as a name server configuration, even if it has errors. Manifests and scenarios have a
+/// `kind`, and none of the configuration's fields.
 #[must_use]
 pub fn is_config(text: &[u8]) -> bool {
     let parsed = yaml::parse(text);

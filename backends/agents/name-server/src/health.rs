@@ -40,17 +40,17 @@ pub enum HealthChange {
     Ranked {
         /// The address and its check.
         target: String,
-        /// The new rank, unless it has stopped publishing one.
+        /// The new rank, or `None` if the load balancer no longer publishes a rank.
         rank: Option<u8>,
     },
-    /// Every address of a record set is unhealthy, so all are in answers.
+    /// Every address of a record set is unhealthy, so answers include all of them.
     AllSick {
-        /// Its name and type.
+        /// The name and type of the record set.
         records: String,
     },
     /// One address of an entirely unhealthy record set has recovered, so answers have only healthy addresses again.
     SomeWell {
-        /// Its name and type.
+        /// The name and type of the record set.
         records: String,
     },
 }
@@ -245,6 +245,7 @@ impl HealthTracker {
     }
 }
 
+/// Returns the number of recent unhealthy votes, and of all recent votes.
 fn votes(now: Time, target: &CheckTarget, watched: &WatchedTarget) -> (usize, usize) {
     let is_recent = |vote: &&HealthVote| now.since(vote.at) <= target.check.vote_lifetime();
     let all = watched.own.iter().chain(watched.peer_votes.values());

@@ -9,13 +9,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// The size of the table: 1 MiB.
+/// The number of buckets in the table, which take 1 MiB.
 const BUCKETS: usize = 1 << 16;
 
 /// The number of buckets that a network may use, starting at the bucket of its hash.
 const WAYS: usize = 4;
 
-/// The size of a burst, as time at the allowed rate.
+/// The burst size: a network may send at once as many queries as the rate limit allows in this time.
 const BURST: Span = Span::from_secs(1);
 
 /// The rate limit for UDP responses to each client network.
@@ -38,21 +38,21 @@ impl Default for RateLimit {
     }
 }
 
-/// What happens to a query.
+/// The rate limiter's decision for a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowance {
-    /// It is answered.
+    /// The query is answered.
     Answer,
-    /// It gets a truncated response.
+    /// The query gets a truncated response, so that the client retries over TCP.
     Slip,
-    /// It is not answered.
+    /// The query is dropped.
     Drop,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
 struct NetworkBucket {
     network: u64,
-    /// The number of queries above the rate since the last query within it.
+    /// The number of consecutive queries above the rate limit.
     excess: u32,
     /// The theoretical arrival time of the next query at the allowed rate (GCRA, ITU-T I.371).
     due: Time,
@@ -78,7 +78,7 @@ impl Limiter {
         }
     }
 
-    /// Counts a query over UDP, and decides what happens to it.
+    /// Counts a query over UDP, and applies the rate limit to it.
     pub fn allowance(&mut self, now: Time, from: IpAddr) -> Allowance {
         if self.rate.per_second == 0 {
             return Allowance::Answer;

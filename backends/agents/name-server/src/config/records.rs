@@ -11,7 +11,7 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::units::Duration;
 use std::net::IpAddr;
 
-/// The most bytes of values in one record set. A response over TCP must fit all of them.
+/// The size limit of a record set in bytes. All its values must fit into one TCP response.
 const SET_BYTES_MAX: usize = 48_000;
 
 /// Bytes before each value in an answer: name, type, class, TTL and length (RFC 1035, section
@@ -198,7 +198,7 @@ impl ZoneBuilder {
         Ok(RecordValue { data, watch })
     }
 
-    /// An alias has no other records (RFC 1034, section 3.6.2).
+    /// Reports names that have both a CNAME and other records, which DNS forbids (RFC 1034, section 3.6.2).
     pub(super) fn validate_cnames(&mut self, zone: &DnsZone, path: &Path) {
         for (name, node) in &zone.nodes {
             if node.sets.contains_key(&RecordType::CNAME) && node.sets.len() > 1 {

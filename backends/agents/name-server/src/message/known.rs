@@ -15,7 +15,8 @@ const RECURSION_DESIRED: u8 = 1;
 /// A flag in the fourth byte of a header.
 const CHECKING_DISABLED: u8 = 16;
 
-/// The bytes before a record's data (owner, type, class, TTL and length), if the owner is a compression pointer.
+/// The number of bytes before a record's data (owner, type, class, TTL and length), if the owner is a compression
+/// pointer.
 const RECORD_HEAD: usize = 12;
 
 #[derive(Debug, Default)]

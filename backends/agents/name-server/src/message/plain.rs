@@ -20,7 +20,7 @@ pub(super) struct PlainQuery<'a> {
     pub(super) head: &'a [u8],
     /// The largest UDP payload that the client accepts, if it uses EDNS.
     pub(super) payload: Option<u16>,
-    /// Whether the client wants signatures (RFC 3225).
+    /// Whether the client requests DNSSEC signatures (RFC 3225).
     pub(super) dnssec_ok: bool,
 }
 

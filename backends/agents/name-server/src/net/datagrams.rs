@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-/// The most datagrams that are received or sent at once.
+/// The maximum number of datagrams that are received or sent at once.
 pub(super) const BATCH: usize = 32;
 
 /// The most recently received batch of datagrams.
@@ -64,7 +64,7 @@ impl OutgoingDatagrams {
         self.ends.clear();
     }
 
-    /// Adds the datagram that `write` appends, and returns it. None if it appends nothing.
+    /// Adds the datagram that `write` appends, and returns it. Returns `None` if `write` appends nothing.
     pub fn add(&mut self, to: SocketAddr, write: impl FnOnce(&mut Vec<u8>)) -> Option<&[u8]> {
         let start = self.bytes.len();
         write(&mut self.bytes);

@@ -62,7 +62,7 @@ impl<N: NetworkStack> HealthProber<N> {
         }
     }
 
-    /// Checks the address, within the check's time limit.
+    /// Checks the address, within the check's timeout.
     ///
     /// # Errors
     /// Why the address is not healthy.

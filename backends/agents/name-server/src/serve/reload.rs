@@ -22,7 +22,7 @@ pub(super) async fn watch_file(path: PathBuf, mut last_text: Vec<u8>, shared: Ar
         let text = match tokio::fs::read(&path).await {
             Ok(text) => text,
             Err(error) => {
-                // Reported once, and again for each request to reload.
+                // Report an unreadable file once, and again for each reload request.
                 if is_requested || !was_unreadable {
                     let problem = format!("{} cannot be read: {error}", path.display());
                     shared.emit(&DnsServerEvent::Refused(ConfigRefused {

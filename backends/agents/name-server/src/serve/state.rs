@@ -18,7 +18,7 @@ use tokio::time::Instant;
 /// The zones and the rate limiter that queries use.
 pub(super) struct QueryContext {
     pub(super) view: ServedZones,
-    /// None if there is no rate limit.
+    /// `None` if there is no rate limit.
     pub(super) limiter: Option<Arc<Mutex<Limiter>>>,
 }
 
@@ -66,7 +66,7 @@ impl DnsServerState {
         }
     }
 
-    /// Time since the server's start. Never goes back.
+    /// Returns the monotonic time since the server started.
     pub(super) fn now(&self) -> Time {
         Time(self.started.elapsed().as_nanos() as u64)
     }
@@ -87,11 +87,11 @@ impl DnsServerState {
     pub(super) fn load(&self, config: DnsConfig, zones: DnsZones) {
         let limiter = self.limiter(config.rate_limit);
         let zones = Arc::new(zones);
-        let notices = {
+        let health_changes = {
             let mut authority = locked(&self.authority);
-            let notices = authority.load(Arc::clone(&zones));
+            let health_changes = authority.load(Arc::clone(&zones));
             self.publish(&authority, Some(limiter));
-            notices
+            health_changes
         };
         let serials = zones.zones.values();
         let loaded = ZonesLoaded {
@@ -103,7 +103,7 @@ impl DnsServerState {
         self.watched.send_replace(Arc::new(zones.watches.clone()));
         self.peers.send_replace(Arc::new(config.peers));
         self.emit(&DnsServerEvent::Loaded(loaded));
-        self.report(notices);
+        self.report(health_changes);
     }
 
     /// Returns the limiter for `rate`. If the rate is unchanged, keeps the existing limiter and its table.
@@ -138,17 +138,17 @@ impl DnsServerState {
     }
 
     fn change(&self, change: impl FnOnce(&mut Authority, Time) -> Vec<HealthChange>) {
-        let notices = {
+        let health_changes = {
             let mut authority = locked(&self.authority);
             // Read under the lock, so that time never goes back between two changes.
             let now = self.now();
-            let notices = change(&mut authority, now);
-            if !notices.is_empty() {
+            let health_changes = change(&mut authority, now);
+            if !health_changes.is_empty() {
                 self.publish(&authority, None);
             }
-            notices
+            health_changes
         };
-        self.report(notices);
+        self.report(health_changes);
     }
 
     /// Publishes the zones and their health to the query tasks. `limiter` is `Some` to replace the limiter.
@@ -167,9 +167,9 @@ impl DnsServerState {
         read(&authority, self.now())
     }
 
-    fn report(&self, notices: Vec<HealthChange>) {
-        for notice in notices {
-            self.emit(&DnsServerEvent::Health(notice));
+    fn report(&self, health_changes: Vec<HealthChange>) {
+        for health_change in health_changes {
+            self.emit(&DnsServerEvent::Health(health_change));
         }
     }
 

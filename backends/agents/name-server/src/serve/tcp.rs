@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// Concurrent connections. Later ones wait in the kernel's queue.
+/// The maximum number of concurrent connections. Further connections wait in the kernel's queue.
 const CONNECTIONS_MAX: usize = 512;
 
 /// How long a connection may be idle, or may block the sending of a response.

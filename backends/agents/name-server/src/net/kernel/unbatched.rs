@@ -14,7 +14,7 @@ pub(super) fn receive(
 
 pub(super) fn send(socket: &UdpSocket, datagrams: &OutgoingDatagrams) {
     for (datagram, receiver) in datagrams.iter() {
-        // A client repeats its query if the response is lost.
+        // A client retries its query if the response is lost.
         drop(socket.send_to(datagram, receiver));
     }
 }
