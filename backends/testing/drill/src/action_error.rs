@@ -10,7 +10,7 @@ use tokio::task::JoinError;
 /// Why an action failed. Machines are identified by their libvirt domain names.
 #[derive(Debug, thiserror::Error)]
 pub enum ActionError {
-    /// A job over ssh failed.
+    /// A job over SSH failed.
     #[error(transparent)]
     Ssh(#[from] ApiError),
     /// A command could not be run on this host.
@@ -22,7 +22,7 @@ pub enum ActionError {
     /// The script with this title timed out.
     #[error("{0}: it did not finish within {1:?}")]
     ScriptTimeout(String, Duration),
-    /// A command or script failed. Has its title and its standard error output.
+    /// A command or script failed. The fields are its title and its standard error output.
     #[error("{0}: {1}")]
     Command(String, String),
     /// A script found that the machine is missing a prerequisite, and wrote this to standard error.

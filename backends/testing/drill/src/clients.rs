@@ -1,9 +1,9 @@
 //! The clients of a scenario, which send requests to a real cluster. Requests start at random times, regardless of
 //! earlier responses, and each uses a new connection.
 //!
-//! A population is a group of clients. Each uses its load balancer's DNS name, and is duplicated for each entry point
-//! (a load balancer machine), to show which one fails. If the name does not resolve on this host, each request tries
-//! the addresses in a random order, as round-robin DNS would return them.
+//! A population is a group of clients. Each population uses its load balancer's DNS name, and is duplicated for each
+//! entry point (a load balancer machine), to show which one fails. If the name does not resolve on this host, each
+//! request tries the addresses in a random order, as round-robin DNS would return them.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, shuffle};
@@ -86,15 +86,15 @@ impl DrillClock {
 /// A completed request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DrillRequest {
-    /// The index of its population.
+    /// The index of the request's population.
     pub population: usize,
-    /// Its sequence number in the population, starting at 0.
+    /// The request's sequence number in the population, starting at 0.
     pub number: u64,
     /// When the request started.
     pub start: Time,
     /// When the client received the result.
     pub end: Time,
-    /// Its result.
+    /// The result of the last attempt.
     pub outcome: Result<(), RequestError>,
 }
 
@@ -171,7 +171,7 @@ async fn run_population<A: RequestSender>(
     let clients = &populations[index];
     let mut arrival_rng = Seed(seed).stream(&clients.name, "arrivals");
     let mut order_rng = Seed(seed).stream(&clients.name, "addresses");
-    let mut pause_rng = Seed(seed).stream(&clients.name, "pauses");
+    let mut backoff_rng = Seed(seed).stream(&clients.name, "pauses");
     let mut requests = JoinSet::new();
     let mut next_start = tokio::time::Instant::now();
     for number in 0.. {
@@ -182,7 +182,7 @@ async fn run_population<A: RequestSender>(
         }
         let mut addresses = clients.entry_points.clone();
         shuffle(&mut addresses, &mut order_rng);
-        let pause_seed = pause_rng.bits();
+        let backoff_seed = backoff_rng.bits();
         let (sender, populations, log) = (Arc::clone(sender), Arc::clone(populations), log.clone());
         requests.spawn(async move {
             let clients = &populations[index];
@@ -196,7 +196,7 @@ async fn run_population<A: RequestSender>(
                     break outcome;
                 }
                 retry += 1;
-                let seed = pause_seed.wrapping_add(retry.into());
+                let seed = backoff_seed.wrapping_add(retry.into());
                 let pause = clients.retries.pause(retry, seed);
                 tokio::time::sleep(Duration::from_nanos(pause.0)).await;
             };

@@ -56,7 +56,8 @@ pub struct ClusterApi {
 }
 
 impl ClusterApi {
-    /// `drill_id` consists of letters and digits.
+    /// Creates a client. `drill_id` must consist of letters and digits. `expected_writes` determines how many objects
+    /// the writes are spread over.
     #[must_use]
     pub fn new(
         admin: AdminCredentials,
@@ -88,7 +89,8 @@ impl ClusterApi {
             .send(&entry_points, Duration::from_secs(1), request);
         let result = tokio::time::timeout(OWN_REQUEST_TIMEOUT, attempt).await;
         if !matches!(result, Ok(Ok((0..=499, _)))) {
-            // This entry point may accept connections without responding, so try another one first.
+            // This entry point may accept connections without responding, so the next request starts with another entry
+            // point.
             self.first_entry.fetch_add(1, Ordering::Relaxed);
         }
         match result {
@@ -145,7 +147,8 @@ impl ClusterApi {
         }
     }
 
-    /// Counts the acknowledged writes that are missing. `None` if writes cannot be read, or none was acknowledged.
+    /// Counts the acknowledged writes that are missing. Returns `None` if writes cannot be read, or none was
+    /// acknowledged.
     pub async fn lost_writes(&self) -> Option<u64> {
         let acknowledged = self.acknowledged.lock();
         let acknowledged = acknowledged.unwrap_or_else(PoisonError::into_inner).clone();

@@ -13,10 +13,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
-/// How long an etcd member may take to respond.
+/// The timeout of a request to an etcd member.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// The maximum size of a member's status, in bytes. A real status has a few hundred.
+/// The maximum size of a member's status, in bytes. A real status has a few hundred bytes.
 const STATUS_MAX: usize = 64 << 10;
 
 /// The tunnel is reopened after this many requests without a response. A busy machine can miss a single request, and
@@ -49,7 +49,7 @@ pub enum MemberError {
     NoVersion,
 }
 
-/// Observes a cluster over ssh and its API.
+/// Observes a cluster over SSH and through the Kubernetes API.
 pub struct SshObserver<R = SshRunner> {
     hosts: Arc<MachineAdapter<R>>,
     api: Arc<ClusterApi>,

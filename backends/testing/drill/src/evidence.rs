@@ -65,7 +65,7 @@ impl DrillRecord {
             writable: self.observations.writable,
             ..self.evidence
         };
-        // A drill's hash only identifies the run, which cannot be repeated.
+        // A drill is not reproducible, so its trace hash only identifies the run.
         let text: String = notes.iter().map(|note| format!("{note:?}")).collect();
         let facts = RunFacts {
             seed: self.seed,

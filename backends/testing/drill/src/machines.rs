@@ -26,11 +26,10 @@ use std::time::{Duration, Instant};
 pub use host_process::process_of;
 pub use virsh::is_owned;
 
-/// How long a machine may take to boot. A container takes seconds, a cloud machine about a minute.
+/// The timeout for a machine to boot. A container takes seconds, a cloud machine about a minute.
 const MACHINE_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// How long a process may take to start: kubelet backs off for up to five minutes after repeated
-/// crashes.
+/// The timeout for a process to start. The kubelet backs off for up to five minutes after repeated crashes.
 const PROCESS_TIMEOUT: Duration = Duration::from_secs(360);
 
 /// Injects faults on real machines.
@@ -142,7 +141,7 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
     }
 }
 
-/// Cuts the power of a machine and starts it again; returns when the power was cut.
+/// Cuts the power of a machine and starts it again; returns the instant at which the power was cut.
 async fn reset(domain: &LocalDomain) -> Result<Instant, ActionError> {
     let died_at = virsh::power_cut(domain).await?;
     virsh::start(domain, MACHINE_TIMEOUT).await?;

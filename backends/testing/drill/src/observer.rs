@@ -19,10 +19,11 @@ use tokio::task::JoinSet;
 /// The interval between requests to an etcd member.
 const MEMBER_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The interval while there is no leader. An election is observed at most this much too late.
+/// The polling interval while there is no leader. An election is observed at most this much too late.
 const ELECTION_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The interval if no fault targets an etcd member, because the requests add load that a simulation does not have.
+/// The polling interval if no fault targets an etcd member. It is longer, because the requests add load that a
+/// simulation does not have.
 const UNTARGETED_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The interval between requests for nodes or pods, whose conditions lag by seconds anyway.
@@ -78,7 +79,7 @@ pub struct DrillObservations {
 
 #[derive(Debug, Clone, Copy, Default)]
 struct MemberRecord {
-    /// Never cleared, because a member's ID does not change.
+    /// The member's ID. It is never cleared, because it does not change.
     id: Option<u64>,
     response: Option<(Time, ObservedMember)>,
 }
@@ -193,7 +194,8 @@ impl DrillObservations {
             let current = (status.id, status.term);
             if self.last_leader_term.is_some_and(|last| last != current) {
                 self.elections.push(at);
-                // An election can start and finish between two responses. It still had a period without a leader.
+                // An election can start and finish between two responses. Such an election still had a period without a
+                // leader.
                 if self.leader.last().is_some_and(|(_, it)| it.is_some()) {
                     self.leader.push((at, None));
                 }

@@ -1,5 +1,5 @@
-//! Converts a scenario's fault to an action on each machine, or to the reason why a drill cannot inject it. Pure;
-//! targets and the sides of a partition follow the simulator's rules.
+//! Converts a scenario's fault to an action on each machine, or to the reason why a drill cannot inject it. This module
+//! performs no I/O. Targets and the sides of a partition follow the simulator's rules.
 
 mod network;
 mod processes;

@@ -111,7 +111,7 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
         record.conclude(&self.scenario)
     }
 
-    /// Returns the reason for each population that has not reached a steady state.
+    /// Returns an explanation for each population that has not reached a steady state during the warm-up.
     fn unsteady_clients(&self, requests: &[DrillRequest]) -> Vec<String> {
         // Skip the first requests, which hit cold caches.
         let counted_from = Time(self.warm_up.0 / 4);

@@ -28,7 +28,7 @@ pub struct DrillMachine {
     pub region: String,
     /// The provider's zone.
     pub zone: String,
-    /// Its roles.
+    /// The machine's roles.
     pub roles: Vec<Role>,
     /// The labels of its node pool.
     pub labels: BTreeMap<String, String>,

@@ -126,7 +126,7 @@ impl UndoList {
     /// Adds an entry, which is durable when this returns. Returns its number.
     ///
     /// # Errors
-    /// The entry is not durable. The fault must then not be started.
+    /// The entry could not be written and synced. The caller must then not inject the fault.
     pub fn add(&mut self, undo: &UndoAction) -> Result<u64, UndoListError> {
         let number = self.next_number;
         self.write(&UndoLine::Pending {

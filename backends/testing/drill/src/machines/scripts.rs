@@ -22,9 +22,10 @@ pub(super) const PAUSE_PROCESS: &str = include_str!("../../scripts/pause.sh");
 pub(super) const RESUME_PROCESS: &str = include_str!("../../scripts/resume.sh");
 pub(super) const PROCESS_RUNS: &str = include_str!("../../scripts/is-running.sh");
 
-/// Every script needs less than a second.
+/// The timeout of a script. Each script normally takes less than a second.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// Builds the job that runs one script on a machine.
 pub(super) fn job(title: &'static str, script: &'static str) -> MachineJob<'static> {
     MachineJob {
         title,

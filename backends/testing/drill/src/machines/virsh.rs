@@ -13,7 +13,8 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 use tokio::process::Command;
 
-/// libvirt responds immediately unless it is broken.
+/// The timeout of a `virsh` command, and of waiting for a killed machine to stop. libvirt responds immediately unless
+/// it is broken.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How often a killed process is polled, which is the precision of its measured time of death.
@@ -59,13 +60,14 @@ pub(super) async fn is_running(domain: &LocalDomain) -> Result<bool, ActionError
     }
     let is_gone = domain.container && has_controller_exited(controller_pid(domain).await)?;
     if is_gone {
-        // This fails if libvirt has noticed the exit in the meantime.
+        // `destroy` fails if libvirt has noticed the exit in the meantime.
         let _ = virsh(domain, "destroy", &[]).await;
     }
     Ok(!is_gone)
 }
 
-/// A failed or slow virsh command says nothing about the container, so it must not lead to `destroy`.
+/// Returns whether the result of [`controller_pid`] shows that the container has exited. A failed or slow `virsh`
+/// command says nothing about the container, so it stays an error and does not lead to `destroy`.
 fn has_controller_exited(pid: Result<u32, ActionError>) -> Result<bool, ActionError> {
     match pid {
         Err(ActionError::NotRunning(_) | ActionError::OtherProcess(..)) => Ok(true),
@@ -169,7 +171,7 @@ pub(super) async fn power_cut(domain: &LocalDomain) -> Result<Instant, ActionErr
     let died_at = kill_machine(domain, pid).await?;
     // Releasing the memory and the mounts may take seconds.
     await_death(domain, pid, || has_exited(pid)).await?;
-    // Until libvirt notices, it refuses a start and reports the machine as running.
+    // Until libvirt notices the exit, it refuses to start the machine and reports the machine as running.
     while is_running(domain).await? {
         if died_at.elapsed() > COMMAND_TIMEOUT {
             return Err(ActionError::StillRunning(domain.name.clone()));

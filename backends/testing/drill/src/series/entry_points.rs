@@ -11,7 +11,7 @@ use quorate_manifest::time::Span;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-/// The connect timeout of clients that set none. Linux gives up after this time (6 retries).
+/// The connect timeout of clients that set none. Linux times out after this long (6 SYN retries).
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(127);
 
 /// Returns each population of the scenario, followed by a copy for each of its entry points. Also returns notes about
@@ -65,8 +65,8 @@ fn population_name(clients: &Clients, machine: &DrillMachine) -> String {
     format!("{}@{}", clients.name, machine.label)
 }
 
-/// Returns the scenario for the simulator, with the same populations as the drill. It has the measured round trips, and
-/// its clients resolve host names for each request, as in the drill.
+/// Returns the scenario for the simulator, with the same populations as the drill. The scenario has the measured round
+/// trips, and its clients resolve host names for each request, as in the drill.
 pub fn scenario_for_simulator(
     scenario: &Scenario,
     manifest: &Manifest,

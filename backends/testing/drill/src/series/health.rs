@@ -8,7 +8,7 @@ use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// How long a cluster may take to become healthy after a drill.
+/// The timeout for the cluster to become healthy before each drill.
 const HEALTHY_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Waits until all etcd members follow the same leader and every node is Ready.

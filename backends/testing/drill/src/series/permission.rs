@@ -22,8 +22,7 @@ fn protected_machines<'a>(
     machines.iter().filter(is_protected).collect()
 }
 
-/// Refuses unless every machine of the cluster belongs to the lab, or the user has named it in a
-/// file.
+/// Fails unless every machine of the cluster belongs to the lab, or the user has named it in a file.
 pub(super) async fn ensure_permitted(
     prepared: &PreparedDrill,
     settings: &SeriesSettings<'_>,

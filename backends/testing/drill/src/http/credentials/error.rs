@@ -1,4 +1,4 @@
-//! The errors of reading credentials. No message contains any part of a key.
+//! Errors that occur when credentials are read. No message contains any part of a key.
 
 use quorate_manifest::diagnostic::Diagnostic;
 use std::error::Error;
@@ -11,7 +11,7 @@ use std::path::PathBuf;
 pub struct CredentialsError {
     /// The path of the kubeconfig.
     pub path: PathBuf,
-    /// What is wrong with it.
+    /// What is wrong with the kubeconfig.
     pub source: KubeconfigError,
 }
 
