@@ -23,11 +23,11 @@ pub(crate) struct WirePopulation {
     pub(crate) port: u16,
     /// The mean time between two requests.
     pub(crate) interval: Span,
-    /// Operating systems and their weights.
+    /// The clients' operating systems, each with its weight in the random choice.
     pub(crate) systems: Vec<(ClientOs, u32)>,
-    /// How long an application waits for one connection.
+    /// The application's timeout for connecting to one address.
     pub(crate) connect_timeout: Option<Span>,
-    /// How long a request may take.
+    /// The total timeout of a request.
     pub(crate) timeout: Span,
     /// No request starts after this time.
     pub(crate) until: Span,

@@ -22,13 +22,13 @@ use std::sync::Arc;
 /// The number of name servers per provider. A zone has at least two (RFC 1034, section 4.1).
 const NAME_SERVERS: usize = 2;
 
-/// More hosts make runs too slow: turmoil checks every link on every tick.
+/// The maximum number of hosts. More hosts make runs too slow: turmoil checks every link on every tick.
 const HOSTS_MAX: usize = 12;
 
 /// A host that runs the name server.
 #[derive(Debug, Clone)]
 pub(crate) struct NameServerHost {
-    /// `provider/number`.
+    /// The host's name, `provider/number`.
     pub(crate) name: String,
     pub(crate) provider: String,
     pub(crate) address: Ipv4Addr,
@@ -47,7 +47,7 @@ pub(crate) struct LoadBalancerHost {
 /// A load balancer's listener with its backends.
 #[derive(Debug, Clone)]
 pub(crate) struct WireService {
-    /// `balancer/listener`.
+    /// The service's name, `balancer/listener`.
     pub(crate) name: String,
     pub(crate) port: u16,
     pub(crate) backends: Vec<ResourceId>,
@@ -72,12 +72,13 @@ pub(crate) struct WireHosts {
     pub(crate) dns_configs: BTreeMap<String, DnsConfig>,
     pub(crate) load_balancers: Vec<LoadBalancerHost>,
     pub(crate) services: Vec<WireService>,
-    /// In the order of the scenario's populations.
+    /// One host for each client population, in the scenario's order.
     pub(crate) clients: Vec<ClientHost>,
 }
 
 impl WireHosts {
-    /// Refuses a scenario whose clients have no TCP listener or no DNS name, or that needs too many hosts.
+    /// Builds the hosts. Rejects a scenario whose clients have no TCP listener or no DNS name, or that needs too many
+    /// hosts.
     pub(crate) fn new(scenario: &Scenario, manifest: &Manifest) -> Result<Self, Box<Finding>> {
         let manifest = Arc::new(manifest.clone());
         let topology =

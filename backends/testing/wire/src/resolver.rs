@@ -23,7 +23,7 @@ struct ResolverCache {
     extends_ttl: bool,
     addresses: Vec<Ipv4Addr>,
     expires: Time,
-    /// The resolver sends no query before this time, because no name server responded.
+    /// The resolver sends no query before this time. It is set when all attempts of a lookup have failed.
     retry_at: Time,
 }
 

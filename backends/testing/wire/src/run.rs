@@ -27,7 +27,7 @@ pub(crate) struct WireRun<'a> {
     seed: Seed,
     sim: Sim<'static>,
     log: WireLog,
-    /// Indexed by service.
+    /// Whether each service has a backend that is up, in the order of `hosts.services`.
     has_backend: Vec<HasBackend>,
     /// The number of active faults that affect each link, host and machine.
     held_links: BTreeMap<(IpAddr, IpAddr), u32>,

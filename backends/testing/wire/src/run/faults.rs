@@ -85,7 +85,7 @@ impl WireRun<'_> {
         })
     }
 
-    /// Returns all hosts except these.
+    /// Returns the addresses of all hosts except `hosts`.
     pub(super) fn other_hosts(&self, hosts: &[IpAddr]) -> Vec<IpAddr> {
         let servers = self.hosts.name_servers.iter().map(|host| host.address);
         let load_balancers = self.hosts.load_balancers.iter().map(|host| host.address);
@@ -144,14 +144,14 @@ impl WireRun<'_> {
     }
 }
 
-/// Increments the count of faults on a link, host or machine. Returns true if this is the only one.
+/// Increments the count of faults on a link, host or machine. Returns true if the count is now 1.
 fn increment<K: Ord + Clone>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     let count = counts.entry(key.clone()).or_default();
     *count += 1;
     *count == 1
 }
 
-/// Decrements the count of faults on a link, host or machine. Returns true if none is left.
+/// Decrements the count of faults on a link, host or machine. Returns true if the count is now 0.
 fn decrement<K: Ord>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     let count = counts.get_mut(key).expect("it was counted");
     *count -= 1;

@@ -125,13 +125,12 @@ impl<'a> WireRun<'a> {
             let name = Name::from_ascii(&host.hostname).expect("a manifest's names are names");
             let (seed, log, strict_ttl) = (self.seed, self.log.clone(), clients.strict_ttl);
             self.sim.host(host.address, move || {
-                let lookup = (name.clone(), servers.clone());
                 let resolvers = WireResolvers::new(
                     seed,
                     &population.name,
                     strict_ttl,
-                    lookup.0,
-                    lookup.1,
+                    name.clone(),
+                    servers.clone(),
                     log.clone(),
                 );
                 client::run_clients(Arc::clone(&population), resolvers, seed, log.clone())
