@@ -10,7 +10,7 @@ const CLOUDS: [(&str, &str, &str, &str); 3] = [
     ("gcp", "gcp", "europe-west3", "e2-standard-4"),
 ];
 
-/// The number of nodes that are not workers: a control plane and a load balancer in each cloud.
+/// The number of nodes that are not workers: a control plane node and a load balancer in each cloud.
 pub const NON_WORKERS: u32 = 6;
 
 /// A manifest with `nodes` nodes, workers in all three clouds, and volumes with three replicas.

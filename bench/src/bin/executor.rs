@@ -27,8 +27,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// The number of nodes and of runs.
-const FULL: (u32, usize) = (201, 5);
-const QUICK_COUNT: (u32, usize) = (21, 1);
+const FULL_SIZE: (u32, usize) = (201, 5);
+const QUICK_SIZE: (u32, usize) = (21, 1);
 const KINDS: [(Kind, &str); 5] = [
     (Kind::Machine, ""),
     (Kind::Host, "host"),
@@ -285,7 +285,7 @@ fn run(plan: &Arc<Plan>, nodes: u32, policy: SyncPolicy) -> io::Result<(f64, u64
 
 fn main() -> io::Result<()> {
     let quick = is_quick(std::env::args().skip(1)).map_err(io::Error::other)?;
-    let (nodes, repeats) = if quick { QUICK_COUNT } else { FULL };
+    let (nodes, repeats) = if quick { QUICK_SIZE } else { FULL_SIZE };
     let plan = plan(nodes);
     let steps = plan.steps.len();
     println!(

@@ -18,9 +18,9 @@ const MANIFEST: &[u8] = include_bytes!("../../../scenarios/manifests/three-cloud
 /// Simulated time of one run, after the cluster is built and its clients have settled.
 const SIMULATED: Span = Span::from_secs(3_600);
 const SETTLING: Span = Span::from_secs(90);
-/// The time limit for building the cluster, which takes the orchestrator about ten minutes.
-const BUILD_LIMIT: Span = Span::from_secs(4 * 3_600);
-const SEEDS_PER_LOAD: usize = 7;
+/// The timeout for building the cluster, which takes the orchestrator about ten minutes.
+const BUILD_TIMEOUT: Span = Span::from_secs(4 * 3_600);
+const RUNS: usize = 7;
 const GOAL_SPEEDUP: f64 = 20_000.0;
 
 /// The name, load balancer and listener, kind of request, and requests per second of each client population.
@@ -43,7 +43,7 @@ fn build_world() -> SimWorld {
         restart_delay: Span::from_secs(5),
     });
     world.start_orchestrator();
-    let limit = Time::ZERO + BUILD_LIMIT;
+    let limit = Time::ZERO + BUILD_TIMEOUT;
     world.run_until(limit, |world| world.converged_at().is_some());
     assert!(world.converged_at().is_some(), "the cluster was not built");
     for (name, through, kind, rate) in CLIENTS {
@@ -124,7 +124,7 @@ fn run() -> RunTiming {
 
 fn main() -> Result<(), String> {
     let quick = is_quick(std::env::args().skip(1))?;
-    let runs = if quick { 1 } else { SEEDS_PER_LOAD };
+    let runs = if quick { 1 } else { RUNS };
     let samples: Vec<RunTiming> = (0..runs).map(|_| run()).collect();
     let first = &samples[0];
     assert!(

@@ -1,8 +1,8 @@
 //! Measures planning, from a manifest to a checked plan, for a new cluster and for a converged cluster. Prints one line
 //! for one size; `bench/plan` runs each size in its own process, because peak memory is measured per process.
 //!
-//! The cluster has three control planes and three load balancers in three clouds, and workers in
-//! all of them. Parsing the manifest is not measured.
+//! The cluster has three control plane nodes and three load balancers in three clouds, and workers in all of them.
+//! Parsing the manifest is not measured.
 
 use quorate_bench::{clusters, is_quick, median, peak_rss_bytes};
 use quorate_manifest::manifest::{Manifest, Role};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The minimum number of runs, and their minimum total time.
-const SEEDS_PER_LOAD: usize = 3;
+const MIN_RUNS: usize = 3;
 const MIN_WALL_TIME: Duration = Duration::from_millis(500);
 
 fn manifest(nodes: u32) -> Arc<Manifest> {
@@ -50,7 +50,7 @@ fn measure(quick: bool, mut work: impl FnMut()) -> f64 {
     let first_start = Instant::now();
     let mut runs = Vec::new();
     while runs.is_empty()
-        || !quick && (runs.len() < SEEDS_PER_LOAD || first_start.elapsed() < MIN_WALL_TIME)
+        || !quick && (runs.len() < MIN_RUNS || first_start.elapsed() < MIN_WALL_TIME)
     {
         let start = Instant::now();
         work();

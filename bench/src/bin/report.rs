@@ -1,8 +1,8 @@
 //! Measures planning reports, from a manifest to a complete report. Prints one line for one case; `bench/report` runs
 //! each case in its own process, because peak memory is measured per process.
 //!
-//! A case is a manifest file or a number of nodes. A number stands for a cluster with three control planes and three
-//! load balancers in three clouds, workers in all of them, and ten pods per worker.
+//! A case is a manifest file or a number of nodes. A number stands for a cluster with three control plane nodes and
+//! three load balancers in three clouds, workers in all of them, and ten pods per worker.
 
 use quorate_bench::{clusters, median, peak_rss_bytes};
 use quorate_manifest::manifest::{Manifest, load};

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 const SERIES_TIME: Duration = Duration::from_secs(20);
 const QUICK_SERIES_TIME: Duration = Duration::from_secs(1);
 
-/// Longer than the 7 s after which etcd abandons a write.
+/// The read timeout of a request. It is longer than the 7 s after which etcd abandons a write.
 const TIMEOUT: Duration = Duration::from_secs(9);
 
 fn main() -> Result<(), String> {
@@ -49,7 +49,7 @@ fn main() -> Result<(), String> {
         let mut cluster = Cluster::start();
         let leader = cluster.leader();
         cluster.slow_down(case, leader);
-        let real = [leader, leader % 3 + 1].map(|member| median(case, series, member));
+        let real = [leader, leader % 3 + 1].map(|member| median_write_ms(case, series, member));
         let model = simulate_writes(case, 1, 1_000);
         let model = [model.at_leader, model.at_follower].map(|sorted| quantile(&sorted, 0.5));
         let whose = if case.all_members {
@@ -103,7 +103,7 @@ fn post(member: usize, path: &str, request: &Value) -> Option<Value> {
 
 /// Returns the median latency of writes at a member in milliseconds. Writes are sent at regular intervals, even while
 /// earlier writes are in flight.
-fn median(case: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
+fn median_write_ms(case: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
     let interval = Duration::from_millis(case.interval_ms);
     let count = (series.as_millis() / interval.as_millis()).max(1);
     let first_sent = Instant::now();
@@ -129,7 +129,7 @@ fn median(case: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
     quantile(&latencies, 0.5)
 }
 
-/// Three members, numbered from 1.
+/// An etcd cluster of three members, numbered from 1.
 struct Cluster {
     dir: PathBuf,
     members: Vec<Child>,
@@ -172,7 +172,7 @@ impl Cluster {
         }
     }
 
-    /// Waits for a leader.
+    /// Waits until a leader is elected, and returns its member number.
     fn leader(&self) -> usize {
         let leads = |member: &usize| {
             let status = post(*member, "/v3/maintenance/status", &json!({}));
