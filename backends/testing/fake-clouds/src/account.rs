@@ -73,7 +73,7 @@ pub(crate) fn nth_address(range: Ipv4Net, nth: u64) -> Ipv4Addr {
     Ipv4Addr::from(u32::from(range.network()) + 2 + (nth % count) as u32)
 }
 
-/// Returns whether a limit counts requests with this method. Requests for DNS records go to other accounts.
+/// Returns whether a rate limit counts requests with this method. Limits on DNS record requests never apply here.
 fn limit_applies(limit: RequestLimit, method: &str) -> bool {
     match limit.counted {
         CountedRequests::Any => true,
@@ -91,7 +91,7 @@ pub(crate) struct FakeAccount {
     pub(crate) quota: Option<u32>,
     pub(crate) public_range: Ipv4Net,
     seed: Seed,
-    /// The only valid token; without it, any token is valid.
+    /// The only valid token. With `None`, any token is valid.
     pub(crate) token: Option<String>,
     /// The token buckets of the rate limits. Response headers report the first one.
     buckets: Vec<RequestBucket>,
@@ -131,8 +131,8 @@ impl FakeAccount {
         }
     }
 
-    /// Accepts or refuses a request. `token` is its token, or the key that signed it. Every request with a valid token
-    /// counts towards the limits for its method.
+    /// Authenticates a request and applies the rate limits. `token` is the request's token, or the key that signed it.
+    /// A request that passes both checks counts towards the limits for its method, even if a fault then fails it.
     pub(crate) fn admit(
         &mut self,
         context: &VendorContext<'_>,
@@ -191,7 +191,7 @@ impl FakeAccount {
         response
     }
 
-    /// Adds the header `Retry-After`. The wait is that of a throttling fault, or else `default_wait`.
+    /// Adds the header `Retry-After`, with the wait time of a throttling fault, or else `default_wait`.
     pub(crate) fn add_retry_after(
         &self,
         context: &VendorContext<'_>,
@@ -244,7 +244,7 @@ impl FakeAccount {
         &self.creation_counts
     }
 
-    /// Returns why the account cannot have another machine in addition to the `existing` ones, if it cannot.
+    /// Checks quota and capacity for one more machine, in an account that already has `existing` machines.
     pub(crate) fn shortage(
         &self,
         context: &mut VendorContext<'_>,
@@ -253,9 +253,7 @@ impl FakeAccount {
     ) -> Option<MachineShortage> {
         let is_reached = |fault: &VendorFault| fault.limit.is_none_or(|limit| existing >= limit);
         let (now, faults) = (context.now, &mut context.faults);
-        let is_at_quota = self
-            .quota
-            .is_some_and(|quota_fault| existing >= quota_fault);
+        let is_at_quota = self.quota.is_some_and(|quota| existing >= quota);
         let quota_fault = faults.trigger_if(now, VendorFaultVerb::Quota, target, is_reached);
         if is_at_quota || quota_fault.is_some() {
             return Some(MachineShortage::Quota);
@@ -312,7 +310,7 @@ impl FakeAccount {
         rng.between(Span::ZERO, max_lag)
     }
 
-    /// Keeps a deleted object in the lists of `collection` for a while.
+    /// Keeps a deleted object in the lists of `collection` for a random time, to simulate eventual consistency.
     pub(crate) fn keep_listed(
         &mut self,
         context: &mut VendorContext<'_>,

@@ -30,8 +30,8 @@ pub(crate) const API: ServedApi = ServedApi {
     },
 };
 
-/// The protocol version that the client dstack 0.22.5 sends. The model refuses older versions, as CloudRift did after
-/// an earlier release. The version `~upcoming` sorts after all dates.
+/// The protocol version that the client dstack 0.22.5 sends. The model refuses older versions, as CloudRift has done
+/// before. Versions are compared as strings, so `~upcoming` is newer than all dates.
 const VERSION: &str = "2026-10-12";
 
 struct FakeCloudRift;

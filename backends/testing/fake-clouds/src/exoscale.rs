@@ -197,7 +197,8 @@ impl JsonVendor for FakeExoscale {
         let key = hmac::Key::new(hmac::HMAC_SHA256, token.as_bytes());
         let signature = STANDARD.decode(parts.get("signature")?).ok()?;
         let is_authentic = hmac::verify(&key, message.as_bytes(), &signature).is_ok();
-        // The client's clock does not follow jumps of the simulated time.
+        // Compare with the server's start time, because the client's clock does not advance when virtual time is
+        // skipped.
         let is_fresh = expires >= account.calendar.unix_seconds(Time::ZERO);
         (is_fresh && (is_authentic || account.token.is_none())).then_some(token)
     }

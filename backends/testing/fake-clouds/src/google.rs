@@ -89,7 +89,7 @@ impl VendorModel for FakeGoogle {
         self.complete_operations(now);
     }
 
-    /// The response has no rate limit headers.
+    /// Unlike some other vendors, Google sends no rate limit headers.
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
         if context.request.path == "/token" {
             return self.issue_token(context.request);

@@ -79,7 +79,7 @@ impl JsonObject {
 /// An account with its objects.
 pub(crate) struct JsonStore {
     pub(crate) account: FakeAccount,
-    /// In the order of their creation.
+    /// The account's objects, in the order of their creation.
     pub(crate) objects: Vec<JsonObject>,
     last_number: u64,
 }

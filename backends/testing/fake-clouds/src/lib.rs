@@ -54,7 +54,7 @@ pub struct FakeCloudSettings {
     pub speed: f64,
     /// The seed of all random choices, such as delays and losses.
     pub seed: u64,
-    /// The burst of allowed requests, and the interval after which one more is allowed; by default the vendor's limit.
+    /// The rate limit, as a burst size and a refill interval per request; by default the vendor's limit.
     pub rate_limit: Option<(u32, Span)>,
     /// The maximum number of machines; by default unlimited.
     pub machine_quota: Option<u32>,

@@ -87,7 +87,7 @@ pub trait MachineHost: Send + Sync {
     fn stop<'a>(&'a self, id: &'a str) -> MachineTask<'a>;
 }
 
-/// A change that brings the host's machines closer to the cloud's servers.
+/// One step in reconciling the host's machines with the cloud's servers.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum MachineChange {
     Start(SimulatedMachine),

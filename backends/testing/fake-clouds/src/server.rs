@@ -40,7 +40,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// No vendor accepts longer bodies.
+/// The maximum size of a request body. No vendor accepts larger bodies.
 const MAX_BODY_BYTES: usize = 1 << 20;
 
 /// How long a connection hangs during an outage, in virtual time.

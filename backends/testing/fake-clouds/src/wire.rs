@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VendorRequest {
-    /// In upper case.
+    /// The HTTP method, in upper case.
     pub(crate) method: String,
-    /// Starts with a slash, without the API's version.
+    /// The path, with a leading slash and without the API's version.
     pub(crate) path: String,
     /// The parameters in their original order. A name may be repeated.
     pub(crate) query: Vec<(String, String)>,
-    /// Keyed by lower-case name. As in HTTP/2, `:path` has the path and the query as they were sent.
+    /// The headers, by lower-case name. As in HTTP/2, `:path` has the path and the query as they were sent.
     pub(crate) headers: BTreeMap<String, String>,
-    /// Not validated yet.
+    /// The raw body, which has not been validated.
     pub(crate) body: Vec<u8>,
 }
 
@@ -26,13 +26,13 @@ impl VendorRequest {
 
     /// The first value of a query parameter.
     pub(crate) fn parameter(&self, name: &str) -> Option<&str> {
-        let mut found = self.query.iter().filter(|(n, _)| n == name);
+        let mut found = self.query.iter().filter(|(key, _)| key == name);
         found.next().map(|(_, value)| value.as_str())
     }
 
     /// All values of a query parameter.
     pub(crate) fn parameters<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
-        let found = self.query.iter().filter(move |(n, _)| n == name);
+        let found = self.query.iter().filter(move |(key, _)| key == name);
         found.map(|(_, value)| value.as_str())
     }
 }
@@ -42,7 +42,7 @@ pub(crate) struct VendorResponse {
     pub(crate) status: u16,
     /// Additional headers.
     pub(crate) headers: Vec<(&'static str, String)>,
-    /// JSON; `None` for no content. A string is a whole XML document.
+    /// The JSON body, or `None` for no content. A string is sent unchanged, as XML by default.
     pub(crate) body: Option<Value>,
 }
 
@@ -104,7 +104,7 @@ impl VendorRefusal {
 /// The part of a list that the query parameters `page` and `per_page` select.
 pub(crate) struct ListPage {
     pub(crate) items: Vec<Value>,
-    /// The first page has the number 1.
+    /// The page number, starting at 1.
     pub(crate) number: usize,
     pub(crate) size: usize,
     /// The number of the last page.
@@ -114,7 +114,7 @@ pub(crate) struct ListPage {
 }
 
 impl ListPage {
-    /// `invalid` builds the vendor's error from the name of a parameter and the reason.
+    /// Returns the requested page. `invalid` builds the vendor's error from a parameter's name and a reason.
     pub(crate) fn select(
         request: &VendorRequest,
         (default_size, max_size): (usize, usize),

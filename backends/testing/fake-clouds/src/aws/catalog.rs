@@ -33,7 +33,8 @@ const TYPES: [(&str, &str); 13] = [
     ("t4g.medium", "arm64"),
 ];
 
-/// An instance type, and the one zone that does not offer it. In real accounts that zone is old, and its name varies.
+/// An instance type, and the only zone that does not offer the type. In real accounts, such a zone is an old one, and
+/// its name differs between accounts.
 const NOT_OFFERED: (&str, &str) = ("m7i.large", "eu-central-1c");
 
 /// The public images: owner, name, architecture, and the public SSM parameter that holds the image's ID.

@@ -13,7 +13,8 @@ const CIDR: &str = "10.20.0.0/16";
 const GATEWAY_ID: &str = "igw-0c000000000000001";
 
 impl Ec2Store {
-    /// With `blocks_public_access`, only the public subnets have an exclusion from VPC Block Public Access.
+    /// Adds the company's VPC and its contents. With `blocks_public_access`, VPC Block Public Access is enabled, and
+    /// only the public subnets are excluded from it.
     pub(super) fn add_company_network(&mut self, blocks_public_access: bool) {
         let states = |is_excluded: bool| {
             let is_blocked = blocks_public_access && !is_excluded;

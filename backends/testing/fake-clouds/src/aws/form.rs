@@ -46,7 +46,7 @@ impl Ec2Refusal {
     }
 }
 
-/// Each action with the parameters that it accepts, by the part of their names before the first dot.
+/// The parameters that each action accepts. For a name such as `Tag.1.Key`, only the first segment is listed.
 const ACTIONS: [(&str, &[&str]); 36] = [
     ("AttachInternetGateway", &["InternetGatewayId", "VpcId"]),
     (

@@ -94,9 +94,9 @@ impl Grant {
         let peers =
             rule_index.and_then(|rule_index| rules[rule_index][self.peer_list].as_array().cloned());
         let mut peers = peers.unwrap_or_default();
-        let mut peer_index = peers.iter();
-        let peer_index =
-            peer_index.position(|peer| peer[self.id_field] == self.peer[self.id_field]);
+        let peer_index = peers
+            .iter()
+            .position(|peer| peer[self.id_field] == self.peer[self.id_field]);
         match (peer_index, authorize) {
             (None, true) => peers.push(self.peer),
             (Some(peer_index), false) => drop(peers.remove(peer_index)),

@@ -72,7 +72,7 @@ impl FakeAws {
         Ok(json!({ "instancesSet": changes }))
     }
 
-    /// A reboot is not visible in the API.
+    /// Checks that the instances can be rebooted. Their state does not change, because the API does not show a reboot.
     pub(super) fn reboot_instances(&self, region: &str, form: &Form) -> Ec2Result<Value> {
         for id in form.list("InstanceId") {
             let state = self.store.get(region, INSTANCE, id)?.state();
@@ -84,7 +84,7 @@ impl FakeAws {
         Ok(json!({"return": true}))
     }
 
-    /// Puts an instance in the first of `states` now and in the second later. Returns the response entry for it.
+    /// Starts a state transition, if `states` has an interim and a final state. Returns the instance's response entry.
     fn change_state(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -93,9 +93,10 @@ impl FakeAws {
     ) -> Value {
         let instance = self.store.objects.get_mut(id).expect("it was found");
         let previous = instance.body["instanceState"].clone();
-        if let Some([interim, later]) = states {
-            instance.set_state(interim);
-            instance.next_state = Some((context.now + context.slowed(TRANSITION_TIME), later));
+        if let Some([interim_state, final_state]) = states {
+            instance.set_state(interim_state);
+            instance.next_state =
+                Some((context.now + context.slowed(TRANSITION_TIME), final_state));
         }
         let current = &instance.body["instanceState"];
         json!({"instanceId": id, "currentState": current, "previousState": previous})

@@ -135,9 +135,9 @@ impl Ec2Object {
 fn matches_any(value: &str, patterns: &[&str]) -> bool {
     patterns
         .iter()
-        .any(|patterns| match patterns.strip_suffix('*') {
+        .any(|pattern| match pattern.strip_suffix('*') {
             Some(prefix) => value.starts_with(prefix),
-            None => value == *patterns,
+            None => value == *pattern,
         })
 }
 

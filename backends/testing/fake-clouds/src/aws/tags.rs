@@ -6,8 +6,13 @@ use super::store::Ec2Object;
 use serde_json::{Value, json};
 
 impl FakeAws {
-    /// Adds the request's tags if `set` is true, and deletes them otherwise.
-    pub(super) fn retag(&mut self, region: &str, form: &Form, set: bool) -> Ec2Result<Value> {
+    /// Adds the request's tags if `should_add` is true, and deletes them otherwise.
+    pub(super) fn retag(
+        &mut self,
+        region: &str,
+        form: &Form,
+        should_add: bool,
+    ) -> Ec2Result<Value> {
         let requested = form.tags("");
         if requested.keys().any(|key| key.starts_with("aws:")) {
             let message = "Tag keys starting with 'aws:' are reserved for internal use";
@@ -27,7 +32,7 @@ impl FakeAws {
                 let message = format!("The ID '{id}' is not valid");
                 return Err(Ec2Refusal::new("InvalidID", message));
             };
-            if set {
+            if should_add {
                 tags.extend(requested.clone());
             } else {
                 // A request without keys deletes all of the user's tags.

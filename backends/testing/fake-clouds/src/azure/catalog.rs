@@ -5,7 +5,7 @@ use crate::account::VendorContext;
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// Names and display names.
+/// The name and display name of each location.
 const LOCATIONS: [(&str, &str); 6] = [
     ("eastus", "East US"),
     ("francecentral", "France Central"),
@@ -15,7 +15,7 @@ const LOCATIONS: [(&str, &str); 6] = [
     ("westeurope", "West Europe"),
 ];
 
-/// Names, cores and architectures.
+/// The name, number of cores and architecture of each VM size.
 const SIZES: [(&str, u32, &str); 7] = [
     ("Standard_B2s", 2, "x64"),
     ("Standard_B4ms", 4, "x64"),
@@ -35,7 +35,7 @@ const RESTRICTED: [&str; 3] = ["Standard_E4s_v5", "westeurope", "3"];
 /// A size, and a location in which the subscription can use it only without a zone.
 const WITHOUT_ZONES: [&str; 2] = ["Standard_E4s_v5", "francecentral"];
 
-/// Publisher, offer, SKU, version and architecture.
+/// The publisher, offer, SKU, version and architecture of each image.
 const IMAGES: [[&str; 5]; 3] = [
     ["Debian", "debian-12", "12-gen2", "0.20261103.2286", "x64"],
     [

@@ -16,8 +16,8 @@ impl FakeAzure {
             self.attach_interface(machine, existing)
         };
         let data_disks = machine["properties"]["storageProfile"]["dataDisks"].as_array();
-        let data_paths =
-            (0..data_disks.map_or(0, Vec::len)).map(|at| (format!("dataDisks/{at}"), "Empty"));
+        let data_paths = (0..data_disks.map_or(0, Vec::len))
+            .map(|index| (format!("dataDisks/{index}"), "Empty"));
         for (path, source) in std::iter::once(("osDisk".to_owned(), "FromImage")).chain(data_paths)
         {
             let spec = json!({"name": machine["name"], "tags": machine["tags"]});

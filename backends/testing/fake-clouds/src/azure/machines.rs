@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
-/// The quota for cores in each region, as new subscriptions often have it.
+/// The quota for cores in each region. The value is typical of new subscriptions.
 const CORE_QUOTA: u32 = 100;
 
 /// The maximum size of custom data.
@@ -38,8 +38,9 @@ fn custom_data(profile: &Value) -> VendorResult<Option<String>> {
 /// Returns a machine's instance view: its state, which only some responses include.
 pub(super) fn instance_view(machine: &FakeArmObject) -> Value {
     let state = &machine.body["properties"]["provisioningState"];
-    let word = state.as_str().unwrap_or_default().to_ascii_lowercase();
-    let mut statuses = vec![json!({"code": format!("ProvisioningState/{word}"), "level": "Info"})];
+    let state_name = state.as_str().unwrap_or_default().to_ascii_lowercase();
+    let mut statuses =
+        vec![json!({"code": format!("ProvisioningState/{state_name}"), "level": "Info"})];
     if let Some(power) = machine.power {
         statuses.push(json!({"code": format!("PowerState/{power}"), "level": "Info"}));
     }

@@ -175,7 +175,11 @@ pub(super) fn check_network(body: &mut Value) -> VendorResult<()> {
         let name = subnet["name"].as_str().unwrap_or_default();
         let subnet_id = json!(format!("{id}/subnets/{name}"));
         let range = parse_cidr(&subnet["properties"]["addressPrefix"]);
-        if !range.is_some_and(|range| ranges.iter().any(|whole| whole.contains(&range))) {
+        if !range.is_some_and(|range| {
+            ranges
+                .iter()
+                .any(|address_space| address_space.contains(&range))
+        }) {
             let message = format!("Subnet '{name}' is not valid in the virtual network.");
             return Err(VendorRefusal::coded(400, "NetcfgInvalidSubnet", message));
         }

@@ -29,7 +29,7 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 
-/// Like the real policy, this ignores the rule's protocol.
+/// Returns whether a security rule opens SSH or RDP to the Internet. Like the real policy, it ignores the protocol.
 fn opens_management_port(rule: &Value) -> bool {
     let values = |scalar_field: &str, list_field: &str| -> Vec<String> {
         let all = items(&rule[list_field]).chain([&rule[scalar_field]]);
@@ -57,7 +57,7 @@ fn opens_management_port(rule: &Value) -> bool {
 }
 
 /// Returns the properties of each entry in the list `field`.
-fn parts<'a>(body: &'a Value, field: &str) -> Vec<&'a Value> {
+fn entry_properties<'a>(body: &'a Value, field: &str) -> Vec<&'a Value> {
     items(&body["properties"][field])
         .map(|it| &it["properties"])
         .collect()
@@ -71,7 +71,7 @@ fn assignments() -> [Assignment; 4] {
             resource_type: NETWORK.name,
             field_path: "properties.subnets[*]",
             denies: |body| {
-                parts(body, "subnets")
+                entry_properties(body, "subnets")
                     .iter()
                     .any(|it| it["networkSecurityGroup"]["id"].is_null())
             },
@@ -82,7 +82,7 @@ fn assignments() -> [Assignment; 4] {
             resource_type: FIREWALL.name,
             field_path: "properties.securityRules[*]",
             denies: |body| {
-                parts(body, "securityRules")
+                entry_properties(body, "securityRules")
                     .into_iter()
                     .any(opens_management_port)
             },
@@ -93,7 +93,7 @@ fn assignments() -> [Assignment; 4] {
             resource_type: INTERFACE.name,
             field_path: "properties.ipConfigurations[*].properties.publicIpAddress.id",
             denies: |body| {
-                let all = parts(body, "ipConfigurations");
+                let all = entry_properties(body, "ipConfigurations");
                 all.iter().any(|it| {
                     it["publicIPAddress"]["id"].is_string()
                         || it["publicIPAddressConfiguration"].is_object()

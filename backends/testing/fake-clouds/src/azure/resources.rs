@@ -44,7 +44,7 @@ pub(super) fn in_use(code: &str) -> VendorRefusal {
 /// Returns an ID as Azure writes it in lists of machines, with the resource group in upper case.
 fn with_uppercase_group(id: &Value) -> Value {
     let parts = id.as_str().unwrap_or_default().split('/').enumerate();
-    let parts = parts.map(|(at, part)| match at {
+    let parts = parts.map(|(index, part)| match index {
         4 => part.to_ascii_uppercase(),
         _ => part.to_owned(),
     });

@@ -72,7 +72,7 @@ pub(super) struct FakeArmObject {
     pub(super) parts: Vec<String>,
     /// The power state of a machine whose creation has succeeded.
     pub(super) power: Option<&'static str>,
-    /// The operation in progress.
+    /// The ID of the operation in progress.
     pub(super) operation: Option<u64>,
 }
 
@@ -182,7 +182,7 @@ impl ArmStore {
 
     fn complete(&mut self, operation_id: u64, key: &str, outcome: ArmOutcome) {
         let object = self.objects.get_mut(key);
-        // Another operation has replaced this one, or the object was deleted with its group.
+        // Do nothing if another operation has replaced this operation, or if the object was deleted with its group.
         let Some(object) = object.filter(|object| object.operation == Some(operation_id)) else {
             return;
         };

@@ -112,7 +112,7 @@ impl ZoneChanges<'_> {
         Ok(json!({"id": format_id(id)}))
     }
 
-    /// Changes a record. With `replace`, fields that are not given are not preserved.
+    /// Updates a record. With `replace` (PUT), omitted fields are not copied from the existing record.
     fn change(&mut self, id: &Value, fields: &Value, replace: bool) -> CloudflareResult<Value> {
         let id = self.find(id)?;
         let old = &self.records[&id];

@@ -8,7 +8,7 @@ use crate::account::VendorContext;
 use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// Slugs and names.
+/// The slug and name of each region.
 const REGIONS: [(&str, &str); 10] = [
     ("ams3", "Amsterdam 3"),
     ("blr1", "Bangalore 1"),
@@ -110,7 +110,7 @@ pub(super) fn region_json(slug: &str) -> Value {
 }
 
 impl DropletSize {
-    /// `is_available` returns whether a region currently offers the size.
+    /// Renders the size as JSON. `is_available` returns whether a region currently offers the size.
     pub(super) fn to_json(&self, is_available: impl Fn(&str) -> bool) -> Value {
         let regions = REGIONS.iter().map(|(slug, _)| *slug);
         json!({

@@ -108,7 +108,7 @@ pub(super) struct DigitalOceanStore {
     pub(super) actions: BTreeMap<u64, DropletAction>,
 }
 
-/// Real accounts have large IDs.
+/// Chosen so that IDs are large, as in real accounts.
 const FIRST_ID: u64 = 400_000_000;
 
 pub(super) fn uuid(id: u64) -> String {

@@ -6,7 +6,7 @@ use crate::account::VendorContext;
 use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// A tag has at most 255 letters, digits, colons, dashes and underscores.
+/// Returns whether a tag is valid: 1 to 255 letters, digits, colons, dashes and underscores.
 pub(super) fn is_valid_tag(text: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b":-_".contains(&byte);
     !text.is_empty() && text.len() <= 255 && text.bytes().all(is_allowed)

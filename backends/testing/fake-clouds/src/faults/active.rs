@@ -40,16 +40,18 @@ impl InjectedFault {
     }
 
     fn matches(&self, target: VendorFaultTarget<'_>) -> bool {
-        let is = |filter: &Option<String>, is: &str| filter.as_ref().is_none_or(|it| it == is);
+        let passes =
+            |filter: &Option<String>, value: &str| filter.as_ref().is_none_or(|it| it == value);
         let path = self.fault.requests.path.as_ref();
-        let path = path.is_none_or(|filter| match filter.strip_suffix('*') {
+        let path_matches = path.is_none_or(|filter| match filter.strip_suffix('*') {
             Some(prefix) => target.path.starts_with(prefix),
             None => filter == target.path,
         });
-        path && is(&self.fault.requests.method, target.method)
-            && is(&self.fault.location.region, target.region)
-            && is(&self.fault.location.zone, target.zone)
-            && is(&self.fault.location.machine_type, target.machine_type)
+        path_matches
+            && passes(&self.fault.requests.method, target.method)
+            && passes(&self.fault.location.region, target.region)
+            && passes(&self.fault.location.zone, target.zone)
+            && passes(&self.fault.location.machine_type, target.machine_type)
     }
 }
 

@@ -20,7 +20,7 @@ pub(super) const INSTANCES_MAX: u32 = 6_000;
 /// A machine type, and the one zone that does not offer it. Real zones omit the newest or oldest types.
 const NOT_OFFERED: (&str, &str) = ("n2-standard-4", "europe-west3-c");
 
-/// Names, cores, memory in GiB.
+/// The name, number of cores and GiB of memory of each machine type.
 const TYPES: [(&str, u32, u32); 11] = [
     ("e2-micro", 2, 1),
     ("e2-small", 2, 2),
@@ -41,7 +41,7 @@ const ACCELERATOR: (&str, [&str; 3]) = (
     ["europe-west1-c", "europe-west3-b", "us-central1-a"],
 );
 
-/// Projects, families, and the newest image of each.
+/// The project, name and newest image of each image family.
 const IMAGES: [(&str, &str, &str); 5] = [
     ("debian-cloud", "debian-12", "debian-12-bookworm-v20261110"),
     ("debian-cloud", "debian-13", "debian-13-trixie-v20261110"),

@@ -101,7 +101,7 @@ pub(super) fn objects(store: &GoogleStore) -> Value {
     json!({"objects": objects, "rulesOfInstance": applied_rules})
 }
 
-/// A rule without target tags applies to all instances in its network.
+/// Returns whether a firewall rule applies to an instance. A rule without target tags applies to its whole network.
 fn applies_to(rule: &Value, instance: &Value) -> bool {
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let (targets, tags) = (list(&rule["targetTags"]), list(&instance["tags"]["items"]));

@@ -22,7 +22,7 @@ pub(super) struct Insertion {
     pub(super) error: Option<GoogleOperationError>,
 }
 
-/// A valid name has lower-case letters, digits and hyphens, with a letter first (RFC 1035).
+/// Returns whether a name is an RFC 1035 label: lower-case letters, digits and hyphens, with a letter first.
 fn is_valid_name(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     name.len() <= 63

@@ -87,7 +87,8 @@ impl FakeGoogle {
         })
     }
 
-    /// Returns why another instance cannot run. Stopped and suspended instances use no cores, and do not count.
+    /// Checks quota and capacity for one more running instance. Stopped and suspended instances use no cores, so they
+    /// do not count towards the quota.
     pub(super) fn shortage(
         &self,
         context: &mut VendorContext<'_>,

@@ -24,7 +24,7 @@ impl FakeGoogle {
         })
     }
 
-    /// The subnet's range must not overlap another subnet of the network.
+    /// Validates a new subnet, whose range must not overlap another subnet of the network.
     pub(super) fn prepare_subnet(
         &self,
         context: &mut VendorContext<'_>,
@@ -94,7 +94,7 @@ impl FakeGoogle {
     }
 }
 
-/// A rule must allow or deny some traffic, and its sources must be of one address family.
+/// Validates a firewall rule: it must allow or deny some traffic, and its sources must be of one address family.
 pub(super) fn check_rule(fields: &GoogleFields) -> VendorResult<()> {
     let entries = [fields.objects("allowed")?, fields.objects("denied")?];
     let entries: Vec<_> = entries.into_iter().flatten().collect();

@@ -69,7 +69,7 @@ impl GoogleObject {
 pub(super) enum OperationEnd {
     /// No further change.
     Done,
-    /// The instance runs.
+    /// The instance's status becomes `RUNNING`.
     Running,
     /// The instance has this status, and no public address.
     Halted(&'static str),
@@ -87,7 +87,7 @@ pub(super) struct GoogleOperationError {
 
 pub(super) struct GoogleOperation {
     pub(super) id: u64,
-    /// For example `/global` or `/zones/europe-west3-a`.
+    /// The operation's scope, such as `/global` or `/zones/europe-west3-a`.
     pub(super) scope: String,
     /// For example `insert` or `delete`.
     pub(super) operation_type: &'static str,

@@ -229,8 +229,8 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let is_relevant = |action: &&HetznerAction| {
             let mut subjects = action.subjects.iter();
-            subjects.any(|(k, subject_id)| {
-                *k == kind && object_id.is_none_or(|object_id| object_id == *subject_id)
+            subjects.any(|(subject_kind, subject_id)| {
+                *subject_kind == kind && object_id.is_none_or(|object_id| object_id == *subject_id)
             })
         };
         let all = self.store.actions.values().filter(is_relevant);

@@ -182,7 +182,7 @@ impl ServerType {
         }
     }
 
-    /// `available` returns whether the type is currently available in a location.
+    /// Renders the type as JSON. `available` returns whether the type is currently available in a location.
     pub(super) fn to_json(&self, available: impl Fn(&HetznerLocation) -> bool) -> Value {
         let dedicated = self.name.starts_with("ccx");
         let sold_in = || {

@@ -80,11 +80,13 @@ impl FakeHetzner {
         let location = match fields.get("location") {
             Some(_) => resolve(fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?,
             None => {
-                let has_capacity = |at: &&HetznerLocation| {
-                    server_type.is_sold_in(at)
-                        && !context
-                            .faults
-                            .is_sold_out(context.now, at.name, server_type.name)
+                let has_capacity = |candidate: &&HetznerLocation| {
+                    server_type.is_sold_in(candidate)
+                        && !context.faults.is_sold_out(
+                            context.now,
+                            candidate.name,
+                            server_type.name,
+                        )
                 };
                 LOCATIONS.iter().find(has_capacity).unwrap_or(&LOCATIONS[0])
             }
@@ -243,7 +245,8 @@ impl FakeHetzner {
         Ok(id)
     }
 
-    /// Starts the actions that create, attach and start the server. Returns the IDs of the first and of the others.
+    /// Starts the actions that create, attach and start the server. Returns the ID of the `create_server` action, and
+    /// the IDs for the response's `next_actions`.
     fn start_build(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -258,7 +261,7 @@ impl FakeHetzner {
         let (build_time, succeeds) =
             self.account
                 .build_time(context, target, "server", &order.name);
-        let part = |share: f64| Span((build_time.0 as f64 * share) as u64);
+        let time_until = |share: f64| Span((build_time.0 as f64 * share) as u64);
         let subject = ("server", id);
         let starts = order.start_after_create;
         let effect = if succeeds {
@@ -266,24 +269,29 @@ impl FakeHetzner {
         } else {
             HetznerEffect::Failed { server: id }
         };
-        // The disk takes most of the time; networks and power follow.
-        let create_action =
-            self.start_action(context.now, "create_server", &[subject], part(0.6), effect);
-        let mut next = Vec::new();
+        // Creating the disk takes 60% of the build time. Networks are attached at 80%, and the server runs at 100%.
+        let create_action = self.start_action(
+            context.now,
+            "create_server",
+            &[subject],
+            time_until(0.6),
+            effect,
+        );
+        let mut next_actions = Vec::new();
         if !succeeds {
-            return (create_action, next);
+            return (create_action, next_actions);
         }
         for network in &order.networks {
             let effect = HetznerEffect::Attached {
                 server: id,
                 network: *network,
             };
-            let subject = [subject, ("network", *network)];
-            next.push(self.start_action(
+            let subjects = [subject, ("network", *network)];
+            next_actions.push(self.start_action(
                 context.now,
                 "attach_to_network",
-                &subject,
-                part(0.8),
+                &subjects,
+                time_until(0.8),
                 effect,
             ));
         }
@@ -293,15 +301,15 @@ impl FakeHetzner {
                 generation: 0,
                 status: HetznerStatus::Running,
             };
-            next.push(self.start_action(
+            next_actions.push(self.start_action(
                 context.now,
                 "start_server",
                 &[subject],
-                part(1.0),
+                time_until(1.0),
                 effect,
             ));
         }
-        (create_action, next)
+        (create_action, next_actions)
     }
 
     fn password(&self, name: &str) -> String {

@@ -30,7 +30,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
     ) -> VendorResult<VendorResponse> {
-        // Delete the group before its servers leave it, so that stale lists still show its members.
+        // Delete the group before removing its servers from it, so that stale lists still show the group's members.
         let response = self.delete_object(context, HetznerKind::PlacementGroup, id)?;
         for server in self.store.servers.values_mut() {
             server.group = server.group.filter(|group| *group != id);

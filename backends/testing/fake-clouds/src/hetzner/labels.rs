@@ -31,7 +31,7 @@ pub(super) fn read(fields: &HetznerFields) -> VendorResult<Option<HetznerLabels>
     Ok(Some(labels))
 }
 
-/// A key is a name of 1 to 63 characters, optionally after a prefix of at most 253 characters and a slash.
+/// Validates a label key: a name of 1 to 63 characters, optionally after a prefix (up to 253 characters) and a slash.
 fn is_key(key: &str) -> bool {
     let (prefix, name) = match key.split_once('/') {
         Some((prefix, name)) => (Some(prefix), name),

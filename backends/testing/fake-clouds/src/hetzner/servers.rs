@@ -16,9 +16,10 @@ const SHUTDOWN_TIME: Span = Span::from_secs(5);
 /// How long it takes to power a server on or off.
 const POWER_CHANGE_TIME: Span = Span::from_secs(3);
 
-/// Each label has 1 to 63 letters, digits and hyphens, and does not start or end with a hyphen (RFC 1123).
+/// Returns whether a name is a valid RFC 1123 host name: each label has 1 to 63 letters, digits and hyphens, and does
+/// not start or end with a hyphen.
 pub(super) fn is_host_name(name: &str) -> bool {
-    let label = |label: &str| {
+    let is_valid_label = |label: &str| {
         let has_valid_chars = label
             .bytes()
             .all(|b| b.is_ascii_alphanumeric() || b == b'-');
@@ -27,7 +28,7 @@ pub(super) fn is_host_name(name: &str) -> bool {
             && !label.starts_with('-')
             && !label.ends_with('-')
     };
-    name.len() <= 253 && name.split('.').all(label)
+    name.len() <= 253 && name.split('.').all(is_valid_label)
 }
 
 impl FakeHetzner {
@@ -158,7 +159,7 @@ impl FakeHetzner {
         self.start_action(context.now, command, &[("server", id)], duration, effect)
     }
 
-    /// The action finishes when the guest has received the signal; the shutdown itself takes longer.
+    /// Starts a graceful shutdown. The action finishes when the guest has received the signal; the server stops later.
     fn shut_down(&mut self, context: &mut VendorContext<'_>, id: u64) -> u64 {
         let subjects = [("server", id)];
         let action = self.start_short_action(

@@ -263,7 +263,7 @@ pub(super) struct HetznerStore {
     pub(super) events: BTreeMap<(Time, u64), HetznerEvent>,
 }
 
-/// Real projects have large IDs.
+/// Chosen so that IDs are large, as in real projects.
 const FIRST_ID: u64 = 10_000_000;
 
 impl HetznerStore {

@@ -31,7 +31,7 @@ impl FakeHetzner {
         Some(all.find(|it| it.volumes.contains(&volume))?.base.id)
     }
 
-    /// The limits of name and size are from the API reference, "Create a Volume".
+    /// Creates a volume. The limits on its name and size are from the API reference, "Create a Volume".
     pub(super) fn create_volume(
         &mut self,
         context: &mut VendorContext<'_>,

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 pub(super) const PRICES_PATH: &str = "/pls/apex/cetools/api/v1/products/";
 
-/// Names, series, OCPUs and GB of memory. The size of a flexible shape is its default.
+/// The name, series, OCPUs and GB of memory of each shape. For a flexible shape, the size is the default size.
 const SHAPES: [(&str, &str, u32, u32); 5] = [
     ("VM.Standard.E4.Flex", "standard-e4", 1, 16),
     ("VM.Standard.E5.Flex", "standard-e5", 1, 12),
@@ -17,7 +17,7 @@ const SHAPES: [(&str, &str, u32, u32); 5] = [
     ("VM.Standard2.2", "standard2", 2, 30),
 ];
 
-/// The newest image comes first.
+/// The Ubuntu images, newest first.
 const IMAGES: [&str; 5] = [
     "24.04-Minimal-2026.10.31-0",
     "24.04-aarch64-2026.10.31-0",

@@ -50,9 +50,9 @@ pub(super) fn parse_metadata(input: &Value) -> VendorResult<BTreeMap<String, Str
     let mut metadata = BTreeMap::new();
     for (name, value) in input.as_object().into_iter().flatten() {
         let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_:. ".contains(letter);
-        let short = value.as_str().filter(|text| text.len() <= 255);
+        let value_within_limit = value.as_str().filter(|text| text.len() <= 255);
         let is_valid_key = !name.is_empty() && name.len() <= 255 && name.chars().all(is_allowed);
-        let Some(value) = short.filter(|_| is_valid_key) else {
+        let Some(value) = value_within_limit.filter(|_| is_valid_key) else {
             let why = format!("Invalid input for field/attribute metadata. Value: {name}.");
             return refuse(400, why);
         };
@@ -153,7 +153,7 @@ impl FakeOpenStack {
         Ok(VendorResponse::new(202, json!({ "server": body })))
     }
 
-    /// Validates a request. Everything that it refers to must exist.
+    /// Validates a request to create a server. All objects that the request refers to must exist.
     fn parse_server(&self, request: &Value) -> VendorResult<OpenStackServer> {
         let names = request.as_object().into_iter().flatten();
         let mut names = names.map(|(name, _)| name.as_str());

@@ -49,7 +49,7 @@ impl FakeOpenStack {
         parts: &[&str],
     ) -> VendorResult<VendorResponse> {
         let host = context.request.headers.get("host");
-        let catalogue = catalogue(host.map_or("localhost", String::as_str));
+        let service_catalog = service_catalog(host.map_or("localhost", String::as_str));
         match (method, parts) {
             ("POST", ["auth", "tokens"]) => {
                 let password = self.password(context.request).unwrap_or_default();
@@ -61,14 +61,14 @@ impl FakeOpenStack {
                     "issued_at": calendar.timestamp(context.now),
                     "expires_at": calendar.timestamp(context.now + TOKEN_LIFETIME),
                     "project": {"id": uuid(1), "name": "quorate"},
-                    "catalog": catalogue,
+                    "catalog": service_catalog,
                 }});
                 let mut response = VendorResponse::new(201, body);
                 response.headers.push(("x-subject-token", token));
                 Ok(response)
             }
             ("GET", ["auth", "catalog"]) => {
-                let body = json!({"catalog": catalogue, "links": {}});
+                let body = json!({"catalog": service_catalog, "links": {}});
                 Ok(VendorResponse::new(200, body))
             }
             (_, _) => Err(VendorRefusal::new(404, "Not Found")),
@@ -76,7 +76,7 @@ impl FakeOpenStack {
     }
 }
 
-fn catalogue(host: &str) -> Value {
+fn service_catalog(host: &str) -> Value {
     let services = SERVICES.map(|(service, version)| {
         let endpoints = ["public", "internal", "admin"].map(|interface| {
             json!({

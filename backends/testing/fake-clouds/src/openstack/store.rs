@@ -63,29 +63,35 @@ impl OpenStackStore {
     }
 
     pub(super) fn all<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Value> {
-        let all = self.objects.values().filter(move |(it, _)| *it == kind);
+        let all = self
+            .objects
+            .values()
+            .filter(move |(stored_kind, _)| *stored_kind == kind);
         all.map(|(_, value)| value)
     }
 
     pub(super) fn all_mut<'a>(&'a mut self, kind: &'a str) -> impl Iterator<Item = &'a mut Value> {
-        let all = self.objects.values_mut().filter(move |(it, _)| *it == kind);
+        let all = self
+            .objects
+            .values_mut()
+            .filter(move |(stored_kind, _)| *stored_kind == kind);
         all.map(|(_, value)| value)
     }
 
     pub(super) fn get(&self, kind: &str, id: &Value) -> Option<&Value> {
-        let (it, value) = self.objects.get(&id_from_uuid(id.as_str()?)?)?;
-        (*it == kind).then_some(value)
+        let (stored_kind, value) = self.objects.get(&id_from_uuid(id.as_str()?)?)?;
+        (*stored_kind == kind).then_some(value)
     }
 
     pub(super) fn get_mut(&mut self, kind: &str, id: &Value) -> Option<&mut Value> {
-        let (it, value) = self.objects.get_mut(&id_from_uuid(id.as_str()?)?)?;
-        (*it == kind).then_some(value)
+        let (stored_kind, value) = self.objects.get_mut(&id_from_uuid(id.as_str()?)?)?;
+        (*stored_kind == kind).then_some(value)
     }
 
     /// Removes all objects of a kind for which `predicate` returns true.
     pub(super) fn remove(&mut self, kind: &str, predicate: impl Fn(&Value) -> bool) {
         self.objects
-            .retain(|_, (it, value)| *it != kind || !predicate(value));
+            .retain(|_, (stored_kind, value)| *stored_kind != kind || !predicate(value));
     }
 
     /// Returns the names of a server's security groups.

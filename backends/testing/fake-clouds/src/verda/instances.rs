@@ -213,7 +213,8 @@ pub(super) fn apply_action(
     Ok(VendorResponse::new(status, results.into()))
 }
 
-/// Moves the volumes in `volume_ids` (by default the system disk) to the trash, and detaches the instance's others.
+/// Moves the volumes in `volume_ids` (by default the system disk) to the trash, and detaches the instance's other
+/// volumes. With `delete_permanently`, the volumes in `volume_ids` are deleted instead.
 fn release_volumes(store: &mut JsonStore, instance: &str, fields: &JsonFields) -> VendorResult<()> {
     let to_delete = fields.texts("volume_ids")?;
     if fields.flag("delete_permanently", false)? {
