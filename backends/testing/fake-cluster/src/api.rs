@@ -84,7 +84,7 @@ impl axum::serve::Listener for TlsTestListener {
 }
 
 impl FakeApi {
-    /// Starts a server that requires a client certificate from this CA.
+    /// Starts a server that requires a client certificate signed by the CA of `pki`.
     pub async fn serve(pki: &TestPki) -> Self {
         drop(rustls::crypto::ring::default_provider().install_default());
         let pem = |file: &str| pki.text(file).into_bytes();

@@ -37,7 +37,7 @@ impl TestPki {
         self.dir.path()
     }
 
-    /// The content of a file in that directory, such as `ca.crt`.
+    /// Returns the content of a certificate or key file, such as `ca.crt`.
     pub fn text(&self, file: &str) -> String {
         fs::read_to_string(self.dir.path().join(file)).unwrap()
     }
@@ -59,7 +59,7 @@ pub struct TestEtcd {
 /// Reserves a loopback /24 that no other cluster uses, not even one left by a killed test. Returns its two middle
 /// octets, and the socket that reserves it.
 fn reserve_network() -> ((u8, u8), TcpListener) {
-    // Clusters start at different numbers, so that few networks have to be tried.
+    // Each cluster starts its search at a different network, so that collisions are rare.
     let first = std::process::id() + CLUSTERS.fetch_add(1, Ordering::Relaxed);
     for number in first..first + 25_000 {
         let (high, low) = ((number % 100) as u8 + 100, (number / 100 % 250) as u8);
@@ -87,11 +87,11 @@ impl TestEtcd {
     /// Starts a cluster with the members `shop-cp-1` to `shop-cp-N`.
     pub fn start_cluster(count: u32) -> Self {
         let (net, reserved) = reserve_network();
-        let all: Vec<_> = (1..=9)
+        let addresses: Vec<_> = (1..=9)
             .map(|n| Ipv4Addr::new(127, net.0, net.1, n))
             .collect();
         let mut etcd = Self {
-            pki: TestPki::new(&all),
+            pki: TestPki::new(&addresses),
             dir: tempfile::Builder::new()
                 .prefix("quorate-etcd-")
                 .tempdir()
@@ -136,7 +136,7 @@ impl TestEtcd {
             .args(["--cert-file", &pki("node.crt")])
             .args(["--key-file", &pki("node.key")])
             .args(["--trusted-ca-file", &pki("ca.crt"), "--client-cert-auth"])
-            // Three times the defaults: a busy machine must not lose its leader in the middle of a test.
+            // Three times the default timeouts, so that a busy machine does not cause a leader election during a test.
             .args(["--heartbeat-interval", "300", "--election-timeout", "3000"])
             .args(["--peer-cert-file", &pki("node.crt")])
             .args(["--peer-key-file", &pki("node.key")])
@@ -233,7 +233,7 @@ impl TestEtcd {
     /// The current leader.
     pub fn leader(&self) -> u32 {
         let running = self.processes.iter().map(|(number, _)| *number);
-        let leads = |member: &u32| {
+        let is_leader = |member: &u32| {
             let text = self.ctl(*member, &["endpoint", "status", "-w", "json"]);
             let text = text.unwrap_or_default();
             let status: Option<serde_json::Value> = serde_json::from_str(&text).ok();
@@ -242,7 +242,7 @@ impl TestEtcd {
                 status["leader"] == status["header"]["member_id"]
             })
         };
-        running.filter(leads).min().expect("there is a leader")
+        running.filter(is_leader).min().expect("there is a leader")
     }
 
     /// The machine of a member.

@@ -8,24 +8,23 @@ use std::io::Write as _;
 
 /// How many pods [`fill`] puts on each node.
 pub const PODS_PER_NODE: usize = 50;
-/// How many of those pods share one PodDisruptionBudget.
+/// How many pods belong to one workload, and share its PodDisruptionBudget.
 pub const PODS_PER_WORKLOAD: usize = 25;
 /// The page size that kubectl and the cluster adapter request.
 const PAGE_SIZE: usize = 500;
 
-/// A template for a pod of about 8 kB. Words in capitals are placeholders for what differs between pods.
+/// Returns a template for a pod of about 8 kB. `APP`, `NODE` and `UID` are placeholders that [`fill`] replaces.
 fn pod_template() -> String {
-    let variable =
-        |at| json!({"name": format!("SETTING_{at}"), "value": format!("value-{at}-of-appAPP")});
-    let field = |at| {
+    let env_var = |index| json!({"name": format!("SETTING_{index}"), "value": format!("value-{index}-of-appAPP")});
+    let managed_field = |index| {
         (
-            format!("k:{{\"name\":\"SETTING_{at}\"}}"),
+            format!("k:{{\"name\":\"SETTING_{index}\"}}"),
             json!({".": {}, "f:name": {}, "f:value": {}}),
         )
     };
     let condition = |kind| json!({"type": kind, "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"});
     let toleration = |key| json!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 300});
-    let fields = Value::from_iter((0..55).map(field));
+    let fields = Value::from_iter((0..55).map(managed_field));
     let conditions = ["Initialized", "Ready", "ContainersReady", "PodScheduled"].map(condition);
     let tolerations = [
         "node.kubernetes.io/not-ready",
@@ -43,7 +42,7 @@ fn pod_template() -> String {
         "spec": {
             "nodeName": "shop-w-NODE", "priority": 0, "tolerations": tolerations,
             "containers": [{"name": "app", "image": "registry.example.com/appAPP:1",
-                            "env": Value::from_iter((0..55).map(variable)),
+                            "env": Value::from_iter((0..55).map(env_var)),
                             "resources": {"requests": {"cpu": "10m", "memory": "16Mi"}}}],
             "volumes": [{"name": "token", "projected": {"sources": [{"serviceAccountToken": {"path": "token"}}]}}],
         },
@@ -80,31 +79,32 @@ pub fn fill(api: &FakeApi, nodes: usize) {
             budget,
         );
     }
-    let (template, size) = (pod_template(), PAGE_SIZE);
+    let (template, page_size) = (pod_template(), PAGE_SIZE);
     let pod = |index: usize| {
         let pod = template.replace("APP", &(index / PODS_PER_WORKLOAD).to_string());
         let pod = pod.replace("NODE", &(index % nodes + 1).to_string());
         pod.replace("UID", &format!("{:016x}", mix(index as u64)))
     };
     let page = |number: usize| {
-        let end = pods.min((number + 1) * size);
-        let next = if end < pods {
+        let end = pods.min((number + 1) * page_size);
+        let continue_token = if end < pods {
             (number + 1).to_string()
         } else {
             String::new()
         };
-        let items = Vec::from_iter((number * size..end).map(pod)).join(",");
+        let items = Vec::from_iter((number * page_size..end).map(pod)).join(",");
         let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
-        let json = format!(r#"{{"metadata": {{"continue": "{next}"}}, "items": [{items}]}}"#);
+        let json =
+            format!(r#"{{"metadata": {{"continue": "{continue_token}"}}, "items": [{items}]}}"#);
         gzip.write_all(json.as_bytes()).unwrap();
         gzip.finish().unwrap()
     };
-    let pages: Vec<_> = (0..pods.div_ceil(size)).map(page).collect();
-    let sent: usize = pages.iter().map(Vec::len).sum();
+    let pages: Vec<_> = (0..pods.div_ceil(page_size)).map(page).collect();
+    let compressed_bytes: usize = pages.iter().map(Vec::len).sum();
     println!(
         "{pods} pods: {} MB of JSON, {} MB compressed",
         pods * pod(0).len() / 1_000_000,
-        sent / 1_000_000
+        compressed_bytes / 1_000_000
     );
     api.store.lock().unwrap().pod_pages = pages;
 }

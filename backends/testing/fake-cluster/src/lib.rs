@@ -1,5 +1,5 @@
-//! A cluster for tests: machines without SSH, an API server that keeps objects in memory, and real etcd with TLS if it
-//! is installed. Must not know the cluster adapter, whose unit tests use this crate.
+//! A cluster for tests: machines without SSH, an API server that keeps objects in memory, and real etcd with TLS if
+//! etcd is installed. This crate must not depend on the cluster adapter, whose unit tests use it.
 
 mod api;
 mod etcd;

@@ -15,7 +15,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::{Arc, Mutex};
 use tokio::net::{TcpStream, UnixListener};
 
-/// The machines and their responses.
+/// The state of the fake machines: their job output, tunnel routes and reachability.
 #[derive(Default)]
 pub struct FakeMachines {
     /// The output of the job that reads credentials, by machine.
@@ -43,7 +43,7 @@ impl FakeMachines {
     }
 }
 
-/// Runs jobs on the fake machines, which the test can still modify.
+/// Runs jobs on fake machines. The test shares the machines with the runner, and can still modify them.
 #[derive(Clone)]
 pub struct FakeRunner(pub Arc<FakeMachines>);
 
@@ -56,8 +56,8 @@ impl JobRunner for FakeRunner {
     ) -> Result<JobOutput, ApiError> {
         self.0.job_machines.lock().unwrap().push(machine.clone());
         self.0.hang_if_dead(machine).await;
-        let other = self.0.output.get(job.title);
-        let output = other.or_else(|| self.0.credentials.get(machine));
+        let output_by_title = self.0.output.get(job.title);
+        let output = output_by_title.or_else(|| self.0.credentials.get(machine));
         let stdout = output.ok_or_else(|| {
             let message = format!("{machine}: it is not a control plane node");
             ApiError::new(ErrorClass::Busy, message)
@@ -128,7 +128,8 @@ pub fn machine_adapter(machines: &Arc<FakeMachines>) -> Arc<MachineAdapter<FakeR
     Arc::new(hosts)
 }
 
-/// Starts an API server that also responds as the etcd member of control plane 1, with tunnels that lead to it.
+/// Starts an API server that also acts as the etcd member of control plane node 1. Returns the server, and an adapter
+/// whose tunnels to that node's ports 2379 and 6443 lead to the server.
 pub async fn serve_control_plane() -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
     serve_machines(FakeMachines::default()).await
 }

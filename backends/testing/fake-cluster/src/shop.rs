@@ -7,7 +7,7 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// The cluster `shop` with three control planes and a worker, all static hosts.
+/// Returns the manifest of the cluster `shop`: three control plane nodes and one worker node, all static hosts.
 pub fn manifest() -> Arc<Manifest> {
     let text = r#"
 apiVersion: quorate.dev/v1
@@ -39,7 +39,7 @@ pub fn control_plane(number: u32) -> ResourceId {
     ResourceId::new(format!("shop/cp/{number}"))
 }
 
-/// Returns a call to the cluster adapter that has the addresses of the `known` machines.
+/// Returns a call to the cluster adapter for the etcd member on `machine`, with addresses for the `known` machines.
 pub fn call(verb: Verb, machine: &ResourceId, known: &[ResourceId]) -> Call {
     let address = |id: &ResourceId| (id.clone(), Ipv4Addr::new(192, 0, 2, 1));
     Call {

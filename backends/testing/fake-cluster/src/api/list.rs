@@ -52,11 +52,11 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
         parameter(query, "fieldSelector").iter().all(has_field)
             && parameter(query, "labelSelector").iter().all(has_label)
     };
-    let first = parameter(query, "continue").pop().unwrap_or_default();
+    let continue_token = parameter(query, "continue").pop().unwrap_or_default();
     let limit = parameter(query, "limit")
         .pop()
         .map_or(usize::MAX, |it| it.parse().unwrap());
-    let mut found = (store.objects.range(first..))
+    let mut found = (store.objects.range(continue_token..))
         .filter(|(object_path, _)| {
             object_path.starts_with(parent) && object_path.rsplit('/').nth(1) == Some(kind)
         })
