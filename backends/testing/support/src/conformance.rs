@@ -42,7 +42,7 @@ pub struct ConformanceSample<'a> {
     pub refused: Vec<(Arc<Resource>, ErrorClass)>,
     /// An adapter for another owner in the same account, and resources with the same names.
     pub other_owner: Option<(&'a dyn ProviderAdapter, Vec<Arc<Resource>>)>,
-    /// With `None`, the suite tests starts only on running machines.
+    /// Powers a machine off. With `None`, the suite tests the start call only on a machine that is already running.
     pub switch_off: Option<SwitchOff>,
     /// Public addresses of machines that the resources refer to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
@@ -50,7 +50,7 @@ pub struct ConformanceSample<'a> {
     pub secrets: Vec<String>,
     /// How long a resource may take to start or to disappear.
     pub timeout: Duration,
-    /// The interval between two checks.
+    /// The polling interval.
     pub poll: Duration,
 }
 
@@ -170,7 +170,7 @@ impl ConformanceRun<'_> {
         }
     }
 
-    /// Waits until the next check.
+    /// Advances a simulated cloud's clock, and sleeps for one polling interval.
     async fn pause(&self) {
         (self.skip)();
         tokio::time::sleep(self.sample.poll).await;

@@ -32,64 +32,76 @@ impl Discovery {
         };
         let document = read(&PathBuf::from(dir).join("google").join(file));
         let mut methods = Vec::new();
-        collect(&document, &mut methods);
+        collect_methods(&document, &mut methods);
         Some(Self { document, methods })
     }
 
     /// Returns the errors in a request.
     pub fn request_errors(&self, request: Exchange<'_>) -> Vec<String> {
         let Exchange { method, path, .. } = request;
-        let Some(known) = self.method(request) else {
+        let Some(method_spec) = self.method(request) else {
             return vec![format!("there is no {method} {path}")];
         };
-        let mut found = Vec::new();
+        let mut errors = Vec::new();
         for name in request.query {
-            let own = &known["parameters"][*name];
-            if own["location"] != "query" && self.document["parameters"][*name].is_null() {
-                found.push(format!("{method} {path} knows no parameter {name}"));
+            let parameter = &method_spec["parameters"][*name];
+            if parameter["location"] != "query" && self.document["parameters"][*name].is_null() {
+                errors.push(format!("{method} {path} knows no parameter {name}"));
             }
         }
-        match (&known["request"], request.body) {
+        match (&method_spec["request"], request.body) {
             (Value::Null, Value::Null) => {}
-            (Value::Null, _) => found.push(format!("{method} {path} takes no body")),
+            (Value::Null, _) => errors.push(format!("{method} {path} takes no body")),
             (schema, body) => {
-                let check = SchemaValidator {
+                let validator = SchemaValidator {
                     document: &self.document,
-                    method_id: known["id"].as_str(),
+                    method_id: method_spec["id"].as_str(),
                 };
-                check.check_value(schema, body, "body", &mut found);
+                validator.check_value(schema, body, "body", &mut errors);
             }
         }
-        found
+        errors
     }
 
-    /// Returns the errors in a response, which is given as the request with the response's body.
+    /// Returns the errors in a response. `response` has the request's method and path, and the response's body.
     pub fn response_errors(&self, response: Exchange<'_>) -> Vec<String> {
-        let Some(known) = self.method(response) else {
+        let Some(method_spec) = self.method(response) else {
             return vec![format!("there is no {} {}", response.method, response.path)];
         };
-        let check = SchemaValidator {
+        let validator = SchemaValidator {
             document: &self.document,
             method_id: None,
         };
-        let mut found = Vec::new();
-        check.check_value(&known["response"], response.body, "answer", &mut found);
-        found
+        let mut errors = Vec::new();
+        validator.check_value(
+            &method_spec["response"],
+            response.body,
+            "answer",
+            &mut errors,
+        );
+        errors
     }
 
     fn method(&self, exchange: Exchange<'_>) -> Option<&Value> {
-        let fits = |known: &&Value| {
-            let template = known["path"].as_str().unwrap_or_default();
-            let (ours, theirs) = (exchange.path.split('/'), template.split('/'));
-            let same = |(ours, theirs): (&str, &str)| ours == theirs || theirs.starts_with('{');
-            known["httpMethod"] == exchange.method
-                && ours.clone().count() == theirs.clone().count()
-                && ours.zip(theirs).all(same)
+        let is_match = |method_spec: &&Value| {
+            let template = method_spec["path"].as_str().unwrap_or_default();
+            let (actual, expected) = (exchange.path.split('/'), template.split('/'));
+            let segment_matches =
+                |(actual, expected): (&str, &str)| actual == expected || expected.starts_with('{');
+            method_spec["httpMethod"] == exchange.method
+                && actual.clone().count() == expected.clone().count()
+                && actual.zip(expected).all(segment_matches)
         };
         // Prefer the template with the fewest parameters, because a fixed segment is more specific.
-        let parameter_count =
-            |known: &&Value| known["path"].as_str().map(|it| it.matches('{').count());
-        self.methods.iter().filter(fits).min_by_key(parameter_count)
+        let parameter_count = |method_spec: &&Value| {
+            method_spec["path"]
+                .as_str()
+                .map(|it| it.matches('{').count())
+        };
+        self.methods
+            .iter()
+            .filter(is_match)
+            .min_by_key(parameter_count)
     }
 }
 
@@ -104,11 +116,11 @@ fn read(path: &Path) -> Value {
     document.unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-fn collect(resource: &Value, methods: &mut Vec<Value>) {
+fn collect_methods(resource: &Value, methods: &mut Vec<Value>) {
     let own = resource["methods"].as_object().into_iter().flatten();
     methods.extend(own.map(|(_, method)| method.clone()));
     for (_, child) in resource["resources"].as_object().into_iter().flatten() {
-        collect(child, methods);
+        collect_methods(child, methods);
     }
 }
 
@@ -119,54 +131,55 @@ struct SchemaValidator<'a> {
 }
 
 impl SchemaValidator<'_> {
-    fn check_value(&self, schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
+    fn check_value(&self, schema: &Value, value: &Value, path: &str, errors: &mut Vec<String>) {
         let schema = match schema["$ref"].as_str() {
             Some(name) => &self.document["schemas"][name],
             None => schema,
         };
-        let long = ["int64", "uint64"]
+        let is_64_bit = ["int64", "uint64"]
             .map(Value::from)
             .contains(&schema["format"]);
         match (schema["type"].as_str().unwrap_or_default(), value) {
-            ("object", Value::Object(_)) => self.check_object(schema, value, path, found),
+            ("object", Value::Object(_)) => self.check_object(schema, value, path, errors),
             ("array", Value::Array(entries)) => {
                 for (index, entry) in entries.iter().enumerate() {
-                    self.check_value(&schema["items"], entry, &format!("{path}.{index}"), found);
+                    self.check_value(&schema["items"], entry, &format!("{path}.{index}"), errors);
                 }
             }
             ("string", Value::String(text)) => {
-                let known = schema["enum"].as_array();
-                if known.is_some_and(|known| !known.contains(value)) {
-                    found.push(format!("{path} cannot be {text}"));
+                let allowed = schema["enum"].as_array();
+                if allowed.is_some_and(|allowed| !allowed.contains(value)) {
+                    errors.push(format!("{path} cannot be {text}"));
                 }
             }
             // 64-bit integers have the type `string`.
-            ("string", Value::Number(_)) if long => {}
+            ("string", Value::Number(_)) if is_64_bit => {}
             ("integer", Value::Number(number)) if !number.is_f64() => {}
             ("number", Value::Number(_)) | ("boolean", Value::Bool(_)) | ("any", _) => {}
-            (kind, _) => found.push(format!("{path} is no {kind}: {value}")),
+            (kind, _) => errors.push(format!("{path} is no {kind}: {value}")),
         }
     }
 
-    fn check_object(&self, schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
+    fn check_object(&self, schema: &Value, value: &Value, path: &str, errors: &mut Vec<String>) {
         let properties = &schema["properties"];
         for (name, field) in value.as_object().into_iter().flatten() {
-            let known = properties.get(name);
-            let Some(known) = known.or_else(|| schema.get("additionalProperties")) else {
-                found.push(format!("{path} has no field {name}"));
+            let field_schema = properties.get(name);
+            let Some(field_schema) = field_schema.or_else(|| schema.get("additionalProperties"))
+            else {
+                errors.push(format!("{path} has no field {name}"));
                 continue;
             };
-            if self.method_id.is_some() && known["readOnly"] == true {
-                found.push(format!("{path}.{name} is set by the vendor alone"));
+            if self.method_id.is_some() && field_schema["readOnly"] == true {
+                errors.push(format!("{path}.{name} is set by the vendor alone"));
             }
-            self.check_value(known, field, &format!("{path}.{name}"), found);
+            self.check_value(field_schema, field, &format!("{path}.{name}"), errors);
         }
         let Some(method) = self.method_id else { return };
-        for (name, known) in properties.as_object().into_iter().flatten() {
-            let required = known["annotations"]["required"].as_array();
+        for (name, field_schema) in properties.as_object().into_iter().flatten() {
+            let required = field_schema["annotations"]["required"].as_array();
             let required = required.is_some_and(|all| all.iter().any(|it| *it == method));
             if required && value[name].is_null() {
-                found.push(format!("{path} needs the field {name}"));
+                errors.push(format!("{path} needs the field {name}"));
             }
         }
     }

@@ -151,8 +151,8 @@ async fn serve(mut stream: TcpStream, log: &FakeServerLog, handler: &FakeServerH
             return;
         }
         FakeReaction::Truncate => {
-            let half = b"HTTP/1.1 200 OK\r\ncontent-length: 400\r\n\r\n{\"servers\": [";
-            let _ = stream.write_all(half).await;
+            let partial_response = b"HTTP/1.1 200 OK\r\ncontent-length: 400\r\n\r\n{\"servers\": [";
+            let _ = stream.write_all(partial_response).await;
             return;
         }
     };
@@ -166,7 +166,7 @@ async fn serve(mut stream: TcpStream, log: &FakeServerLog, handler: &FakeServerH
 
 async fn read(stream: &mut TcpStream) -> Option<ReceivedRequest> {
     let mut bytes = Vec::new();
-    let head = loop {
+    let head_length = loop {
         if let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
             break end;
         }
@@ -174,18 +174,18 @@ async fn read(stream: &mut TcpStream) -> Option<ReceivedRequest> {
             return None;
         }
     };
-    let text = String::from_utf8(bytes[..head].to_vec()).ok()?;
-    let mut rows = text.split("\r\n");
-    let mut first = rows.next()?.split(' ');
-    let (method, target) = (first.next()?.to_owned(), first.next()?);
-    let header = |row: &str| {
-        let (name, value) = row.split_once(": ")?;
+    let text = String::from_utf8(bytes[..head_length].to_vec()).ok()?;
+    let mut lines = text.split("\r\n");
+    let mut request_line = lines.next()?.split(' ');
+    let (method, target) = (request_line.next()?.to_owned(), request_line.next()?);
+    let header = |line: &str| {
+        let (name, value) = line.split_once(": ")?;
         Some((name.to_ascii_lowercase(), value.to_owned()))
     };
-    let headers: BTreeMap<_, _> = rows.filter_map(header).collect();
+    let headers: BTreeMap<_, _> = lines.filter_map(header).collect();
     let length = headers.get("content-length");
     let length: usize = length.map_or(0, |length| length.parse().unwrap());
-    while bytes.len() < head + 4 + length {
+    while bytes.len() < head_length + 4 + length {
         if stream.read_buf(&mut bytes).await.ok()? == 0 {
             return None;
         }
@@ -200,9 +200,9 @@ async fn read(stream: &mut TcpStream) -> Option<ReceivedRequest> {
             .map(|(name, value)| (name.into(), value.into()))
             .collect(),
         headers,
-        body: serde_json::from_slice(&bytes[head + 4..]).unwrap_or(Value::Null),
-        text: String::from_utf8_lossy(&bytes[head + 4..]).into_owned(),
-        bytes: bytes[head + 4..].to_vec(),
+        body: serde_json::from_slice(&bytes[head_length + 4..]).unwrap_or(Value::Null),
+        text: String::from_utf8_lossy(&bytes[head_length + 4..]).into_owned(),
+        bytes: bytes[head_length + 4..].to_vec(),
     })
 }
 
@@ -236,8 +236,8 @@ pub fn forward_unchanged(request: &ReceivedRequest, to: SocketAddr) -> FakeReact
 pub fn exchange(request: &str, to: SocketAddr) -> (u16, String, String) {
     let mut stream = std::net::TcpStream::connect(to).unwrap();
     // A timeout is needed: when a test ends, its runtime stops the server and then waits for this thread.
-    let limit = std::time::Duration::from_secs(30);
-    stream.set_read_timeout(Some(limit)).unwrap();
+    let timeout = std::time::Duration::from_secs(30);
+    stream.set_read_timeout(Some(timeout)).unwrap();
     stream.write_all(request.as_bytes()).unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();

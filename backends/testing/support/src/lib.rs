@@ -29,7 +29,7 @@ use std::sync::mpsc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// An RSA private key in PEM format that protects nothing.
+/// An RSA private key in PEM format, for tests only. It is public, and protects nothing.
 pub const RSA_KEY: &str = include_str!("rsa_key.pem");
 
 /// How long a test waits for a condition, on a machine that may be busy with other tests.
@@ -136,7 +136,7 @@ pub struct Watchdog {
 impl Watchdog {
     /// Starts to watch a process.
     pub fn start(child: &Child) -> Self {
-        // `apply` alone waits three minutes for a machine to boot.
+        // The timeout is long because `apply` alone waits up to three minutes for a machine to boot.
         Self::with_timeout(child, Duration::from_secs(600))
     }
 
@@ -181,11 +181,8 @@ impl<'a> Deadline<'a> {
     /// Starts to wait. `what` names the condition.
     #[must_use]
     pub fn start(what: &'a str) -> Self {
-        let started = Instant::now();
-        Self {
-            what,
-            started_at: started,
-        }
+        let started_at = Instant::now();
+        Self { what, started_at }
     }
 
     /// Fails the test if it has waited too long.
@@ -194,11 +191,8 @@ impl<'a> Deadline<'a> {
     /// After three minutes.
     #[track_caller]
     pub fn check(&self) {
-        let Self {
-            what,
-            started_at: started,
-        } = self;
-        let in_time = started.elapsed() < TIMEOUT;
+        let Self { what, started_at } = self;
+        let in_time = started_at.elapsed() < TIMEOUT;
         assert!(in_time, "after three minutes, not yet: {what}");
     }
 }

@@ -88,17 +88,19 @@ pub fn violations(request: &ReceivedRequest, document: &Value) -> Vec<String> {
         .path
         .strip_prefix("/v1")
         .expect("the version stands first");
-    let same = |template: &str| {
-        let (ours, theirs) = (path.split('/'), template.split('/'));
-        ours.clone().count() == theirs.clone().count()
-            && ours
-                .zip(theirs)
-                .all(|(a, b)| a == b || b.starts_with("{rr_") || b.starts_with('{') && is_id(a))
+    let matches_template = |template: &str| {
+        let (actual, expected) = (path.split('/'), template.split('/'));
+        actual.clone().count() == expected.clone().count()
+            && actual.zip(expected).all(|(segment, pattern)| {
+                segment == pattern
+                    || pattern.starts_with("{rr_")
+                    || pattern.starts_with('{') && is_id(segment)
+            })
     };
     let method = request.method.to_ascii_lowercase();
     let paths = document["paths"].as_object().unwrap().iter();
-    let mut known = paths.filter(|(template, _)| same(template));
-    let operation = known.find_map(|(_, item)| item.get(&method));
+    let mut path_items = paths.filter(|(template, _)| matches_template(template));
+    let operation = path_items.find_map(|(_, item)| item.get(&method));
     let Some(operation) = operation else {
         return vec![format!("there is no {method} {path}")];
     };

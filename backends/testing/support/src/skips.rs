@@ -20,8 +20,8 @@ pub fn skip(reason: impl Display) {
     written.expect("the skip is reported");
 }
 
-/// Like [`skip`], for a test that runs under `command`, which sets up what the test needs. `NO_SKIPS` allows such a
-/// skip.
+/// Like [`skip`], for a test that runs only under `command`, which sets up the test's prerequisites. `NO_SKIPS` allows
+/// such a skip.
 pub fn skip_outside(command: &str, reason: &str) {
     skip(format_args!("{reason} (runs in {command})"));
 }

@@ -7,7 +7,7 @@ use quorate_model::resource::Resource;
 use std::sync::Arc;
 
 impl ConformanceRun<'_> {
-    /// The account is empty, preflight finds no problem, and missing resources are reported as missing.
+    /// Checks that the account is empty, preflight finds no problem, and missing resources are reported as missing.
     pub(super) async fn starts_empty(&mut self, provider: &dyn ProviderAdapter) {
         let list = self.list(provider).await;
         self.expect(list.is_empty(), || {
@@ -34,7 +34,7 @@ impl ConformanceRun<'_> {
         }
     }
 
-    /// Nothing is left, and the names can be used again.
+    /// Checks that no resource is left, and that a deleted resource's name can be reused.
     pub(super) async fn leaves_nothing_behind(&mut self, provider: &dyn ProviderAdapter) {
         self.check_nothing_left(provider).await;
         let Some(resource) = self.sample.resources.first().cloned() else {

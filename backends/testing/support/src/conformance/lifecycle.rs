@@ -38,7 +38,7 @@ fn fields(resource: &Resource) -> BTreeMap<String, String> {
 }
 
 impl ConformanceRun<'_> {
-    /// A repeated creation creates one resource, and returns that resource.
+    /// Checks that creation is idempotent: retries with the same key return the same resource.
     pub(super) async fn check_creation(
         &mut self,
         provider: &dyn ProviderAdapter,
@@ -49,8 +49,9 @@ impl ConformanceRun<'_> {
             let key = self.new_key();
             let first = self.request(provider, Verb::Create, &resource, key).await;
             let again = self.request(provider, Verb::Create, &resource, key).await;
-            let same = provider_id(&first).is_some() && provider_id(&first) == provider_id(&again);
-            self.expect(same, || {
+            let is_idempotent =
+                provider_id(&first).is_some() && provider_id(&first) == provider_id(&again);
+            self.expect(is_idempotent, || {
                 format!("{id} was created twice with one key: {first:?}, then {again:?}")
             });
             let Some(observed) = self.until_running(provider, &resource).await else {
@@ -59,7 +60,7 @@ impl ConformanceRun<'_> {
             let later = self.request(provider, Verb::Create, &resource, key).await;
             let is_stable = provider_id(&later) == Some(observed.provider_id.as_str());
             let is_stable = is_stable && provider_id(&first) == provider_id(&later);
-            self.expect(!same || is_stable, || {
+            self.expect(!is_idempotent || is_stable, || {
                 format!("{id} changed its id: {observed:?}, {later:?}")
             });
             self.check_matches_spec(&resource, &observed);
@@ -68,7 +69,7 @@ impl ConformanceRun<'_> {
         created
     }
 
-    /// The observed resource matches its spec.
+    /// Checks that the observed resource matches its spec.
     fn check_matches_spec(&mut self, resource: &Resource, observed: &ProviderResource) {
         let fingerprint = resource.spec.fingerprint_with(&self.sample.addresses);
         let shown = (&observed.id, observed.kind, observed.fingerprint);
@@ -90,7 +91,7 @@ impl ConformanceRun<'_> {
         }
     }
 
-    /// The list has each of the cluster's resources once, with the same content as a read, and their owner is known.
+    /// Checks that the list shows each created resource once, as a read shows it, and that the owner is reported.
     pub(super) async fn check_listing(
         &mut self,
         provider: &dyn ProviderAdapter,
@@ -107,13 +108,13 @@ impl ConformanceRun<'_> {
             format!("the list shows {list:?} instead of {created:?}")
         });
         let owners = provider.owners().await;
-        let known = matches!(&owners, Ok(owners) if owners.contains(&self.sample.owner));
-        self.expect(known, || {
+        let is_owner_listed = matches!(&owners, Ok(owners) if owners.contains(&self.sample.owner));
+        self.expect(is_owner_listed, || {
             format!("resources exist, but their owners are {owners:?}")
         });
     }
 
-    /// An update changes the resource in place.
+    /// Checks that an update changes the resource in place, and can be repeated.
     pub(super) async fn check_updates(
         &mut self,
         provider: &dyn ProviderAdapter,
@@ -124,8 +125,8 @@ impl ConformanceRun<'_> {
             let key = self.new_key();
             for round in ["", " again"] {
                 let updated = self.request(provider, Verb::Update, &resource, key).await;
-                let good = matches!(updated, Ok(Reply::Done | Reply::Exists(_)));
-                self.expect(good, || {
+                let is_accepted = matches!(updated, Ok(Reply::Done | Reply::Exists(_)));
+                self.expect(is_accepted, || {
                     format!("{id} cannot be updated{round}: {updated:?}")
                 });
             }
@@ -141,7 +142,8 @@ impl ConformanceRun<'_> {
         }
     }
 
-    /// Resources in use are not deleted. All others are, and a repeated deletion succeeds.
+    /// Checks that a resource cannot be deleted while it is in use, then deletes all resources in reverse order, and
+    /// checks that deletion is idempotent.
     pub(super) async fn check_deletion(&mut self, provider: &dyn ProviderAdapter) {
         let resources = self.sample.resources.clone();
         for resource in &resources {

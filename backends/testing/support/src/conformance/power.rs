@@ -35,7 +35,7 @@ impl ConformanceRun<'_> {
         }
     }
 
-    /// Only a machine that was stopped may come back with a different public address.
+    /// Checks that a start or restart keeps the same machine. Only a stopped machine may get a new public address.
     pub(super) async fn starts_and_restarts(&mut self, provider: &dyn ProviderAdapter) {
         let Some(machine) = self.first_machine() else {
             return;
@@ -90,7 +90,7 @@ impl ConformanceRun<'_> {
         let start = Instant::now();
         let mut state = None;
         while let Some(switch_off) = &self.sample.switch_off {
-            // Another request would start the shutdown again.
+            // Do not power off a machine that is shown as stopped: another request would start the shutdown again.
             if state != Some(MachineState::Stopped) {
                 switch_off(running).await;
             }
@@ -115,7 +115,8 @@ impl ConformanceRun<'_> {
         false
     }
 
-    /// Starting a machine that the cluster does not have fails with `NotFound`. `because` explains its absence.
+    /// Checks that starting or restarting a machine that the cluster does not have fails with `NotFound`. `because`
+    /// says in the failure message why the machine is absent.
     pub(super) async fn check_cannot_start(
         &mut self,
         provider: &dyn ProviderAdapter,

@@ -5,26 +5,28 @@ use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 
 impl ConformanceRun<'_> {
-    /// Resources of another owner are never listed as the cluster's and never changed, even with the same names.
+    /// Checks that another owner's resources are neither listed nor changed, even if their names match the cluster's.
     pub(super) async fn leaves_other_owners_alone(&mut self, provider: &dyn ProviderAdapter) {
-        let Some((other, theirs)) = self.sample.other_owner.take() else {
+        let Some((other_adapter, other_resources)) = self.sample.other_owner.take() else {
             return;
         };
         let mut before = Vec::new();
-        for resource in &theirs {
+        for resource in &other_resources {
             let id = &resource.id;
             let key = self.new_key();
-            let created = self.request(other, Verb::Create, resource, key).await;
+            let created = self
+                .request(other_adapter, Verb::Create, resource, key)
+                .await;
             self.expect(created.is_ok(), || {
                 format!("another owner cannot create {id}: {created:?}")
             });
-            before.push(self.until_running(other, resource).await);
+            before.push(self.until_running(other_adapter, resource).await);
         }
         let problems = provider.preflight(&self.sample.resources).await.problems;
         self.expect(!problems.is_empty(), || {
             "preflight does not find taken names".to_owned()
         });
-        for resource in &theirs {
+        for resource in &other_resources {
             let id = &resource.id;
             let key = self.new_key();
             let created = self.request(provider, Verb::Create, resource, key).await;
@@ -42,7 +44,7 @@ impl ConformanceRun<'_> {
         self.expect(list.is_empty(), || {
             format!("resources of another owner are listed: {list:?}")
         });
-        for resource in theirs.iter().rev() {
+        for resource in other_resources.iter().rev() {
             let id = &resource.id;
             let key = self.new_key();
             let deleted = self.request(provider, Verb::Delete, resource, key).await;
@@ -50,19 +52,19 @@ impl ConformanceRun<'_> {
                 format!("{id} is not ours, but its deletion answers {deleted:?}")
             });
         }
-        for (resource, before) in theirs.iter().zip(before) {
-            let after = self.until_running(other, resource).await;
-            let same = after.as_ref() == before.as_ref();
-            self.expect(same, || {
+        for (resource, before) in other_resources.iter().zip(before) {
+            let after = self.until_running(other_adapter, resource).await;
+            let is_unchanged = after.as_ref() == before.as_ref();
+            self.expect(is_unchanged, || {
                 format!("another owner's resource changed from {before:?} to {after:?}")
             });
         }
-        for resource in theirs.iter().rev() {
-            self.delete_and_wait(other, resource).await;
+        for resource in other_resources.iter().rev() {
+            self.delete_and_wait(other_adapter, resource).await;
         }
     }
 
-    /// Every refusal has its error class and creates nothing.
+    /// Checks that each invalid call fails with the expected error class, and that a refused creation creates nothing.
     pub(super) async fn check_refusals(&mut self, provider: &dyn ProviderAdapter) {
         for (resource, expected) in self.sample.refused.clone() {
             let key = self.new_key();
