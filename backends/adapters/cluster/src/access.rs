@@ -48,9 +48,9 @@ pub(crate) type PublicAddresses = [(ResourceId, Ipv4Addr)];
 
 /// How long a cached route (a responding control plane node and its credentials) is used without being checked again.
 const ROUTE_LIFETIME: Duration = Duration::from_secs(5);
-/// The timeout of a cheap request.
+/// The timeout of the requests that check whether etcd and the API server respond.
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
-/// The addresses of etcd and of the API server on every control plane.
+/// The addresses of etcd and of the API server on every control plane node.
 const LOCAL_ETCD: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2379);
 const LOCAL_API: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 6443);
 
@@ -271,7 +271,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         update(&mut self.lock_cache().healthy_since)
     }
 
-    /// Machines with an address that are control planes in the manifest.
+    /// The machines that have an address and are control plane nodes in the manifest.
     pub(crate) fn control_planes<'a>(&self, addresses: &'a PublicAddresses) -> Vec<&'a ResourceId> {
         let is_control_plane = |id: &&ResourceId| self.has_role(id, Role::ControlPlane);
         addresses

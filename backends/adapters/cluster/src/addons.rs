@@ -1,4 +1,5 @@
-//! Cluster add-ons: installs the network plugin, replicated storage, and the add-ons of the manifest, and spreads CoreDNS.
+//! Cluster add-ons: installs the network plugin, replicated storage, and the add-ons of the manifest, and spreads
+//! CoreDNS.
 //!
 //! The submodules build the objects in pure functions. This file applies them, and writes a *marker*: a ConfigMap that
 //! records what is installed.
@@ -89,7 +90,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             return Ok(());
         }
         if let Some(pool) = cni::cilium_pool(&mut objects) {
-            // Cilium cannot change an address pool that nodes use, so the installed one stays.
+            // Cilium cannot change an address pool that nodes use, so the installed pool is kept.
             let client = self.api(addresses).await?;
             let maps =
                 ResourceClient::<ConfigMap>::namespaced(&client, "kube-system", REQUEST_TIMEOUT);

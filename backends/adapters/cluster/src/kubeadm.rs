@@ -25,7 +25,7 @@ use std::time::Duration;
 /// lets other workers join meanwhile.
 const PLUGIN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time between observations of a cluster during a join.
+/// The interval between observations of etcd during a join.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<R: JobRunner> ClusterAdapter<R> {
@@ -46,8 +46,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
     }
 
-    /// Observes etcd during a join. A member counts as healthy 5 s after it was first seen, so an early observation
-    /// saves the next join from waiting.
+    /// Observes etcd during a join. A member counts as healthy 5 s after it was first seen, so observing it early
+    /// shortens the wait before the next join.
     async fn watch(&self, call: &Call) {
         let mut gateways = OpenGateways::default();
         loop {

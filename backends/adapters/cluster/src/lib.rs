@@ -6,7 +6,7 @@
 //! in which order, and what to do about an error.
 //!
 //! Responses of machines are treated only as data. Responses over SSH, from etcd and from providers have a size limit;
-//! responses from the Kubernetes API have only a time limit.
+//! some responses from the Kubernetes API have only a timeout.
 
 mod access;
 pub mod addons;
@@ -176,7 +176,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
         self.access.restore(addresses, step, id, mesh).await
     }
 
-    /// Whether this adapter handles a call for a machine, because a joining worker needs the cluster's credentials.
+    /// Whether a call creates or updates a worker. This adapter handles such calls, because a joining worker needs the
+    /// cluster's credentials.
     #[must_use]
     pub fn handles_worker(call: &Call) -> bool {
         call.kind == Kind::Worker && matches!(call.verb, Verb::Create | Verb::Update)

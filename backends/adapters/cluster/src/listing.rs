@@ -19,7 +19,7 @@ use kube::{Client, Config};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// Longer than the minute after which an API server times out a request by itself.
+/// The timeout of one page. It is longer than the API server's own request timeout of one minute.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// A read-only connection to a cluster.
@@ -28,7 +28,7 @@ pub struct ClusterListing {
     context: String,
     config: Config,
     proxy: Option<Intercept>,
-    /// The server has accepted the current credentials, so a refusal means that they have expired.
+    /// Whether the server has accepted the current credentials. If so, a 401 response means that they have expired.
     was_accepted: bool,
 }
 

@@ -189,11 +189,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         has(Role::Worker) || !(has(Role::ControlPlane) || has(Role::LoadBalancer))
     }
 
-    /// Evacuates a machine or undoes that, detaches or moves its volumes, moves its database primaries, removes its
-    /// database replicas, or removes it from the storage system. Each operation is idempotent.
+    /// Starts or cancels the evacuation of a machine, detaches or moves its volumes, moves its database primaries,
+    /// removes its database replicas, or removes it from the storage system. Each operation is idempotent.
     ///
     /// # Errors
-    /// `Busy`: the storage cannot do it yet. `Refused`: a database cannot spare a replica. Others as for the API.
+    /// `Busy`: the storage cannot do it yet. `Refused`: a database cannot spare a replica. Errors of the Kubernetes API
+    /// keep their class.
     pub(crate) async fn change_storage_node(&self, call: &Call) -> CallResult {
         if call.target.is_monitor() || call.target.is_rook_operator() {
             return Box::pin(self.maintain_ceph(call)).await;
@@ -217,7 +218,8 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     async fn change_databases(&self, requests: &ApiRequests, call: &Call) -> Result<(), ApiError> {
         let machine = &call.target.machine();
-        // Read pods before claims, or a replacement's pod, seen without its claims, looks like the pod to remove.
+        // Read pods before claims. Otherwise a new replica's pod could be listed without its claims, and be mistaken
+        // for the pod to remove.
         let (nodes, pods) = tokio::try_join!(
             Pages::nodes(&requests.client),
             Pages::pods(&requests.client, ListParams::default()),

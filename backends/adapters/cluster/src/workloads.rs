@@ -1,7 +1,7 @@
 //! Generates Kubernetes objects for the user's workloads.
 //!
-//! They have only the fields that follow from the manifest, so that server-side apply can merge
-//! them into the workloads that the user deploys.
+//! The objects have only the fields that follow from the manifest, so that server-side apply can merge them into the
+//! workloads that the user deploys.
 
 pub(crate) mod placement;
 mod services;

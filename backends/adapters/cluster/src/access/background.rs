@@ -1,4 +1,4 @@
-//! Work that continues between calls. It is canceled when the adapter is dropped.
+//! Background tasks that continue between calls. They are canceled when the adapter is dropped.
 
 use quorate_model::call::{ApiError, ErrorClass};
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ impl BackgroundTasks {
         }
     }
 
-    /// Whether a task is running, or has a result that nobody has read.
+    /// Whether a task is running, or has a result that has not been read yet.
     pub(crate) fn has(&self, name: &str) -> bool {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.get(name).is_some_and(|tasks| !tasks.is_empty())

@@ -1,4 +1,4 @@
-//! The administrator's credentials: read on a control plane, kept in memory only, never printed.
+//! The administrator's credentials: read from a control plane node, kept in memory only, never printed.
 //!
 //! A machine's response is not trusted: only certificates and keys are extracted from it.
 
@@ -15,7 +15,7 @@ use zeroize::{Zeroize as _, Zeroizing};
 /// Prints the credentials as lines of `NAME BASE64`. Their files exist only on control plane nodes.
 const READ_SCRIPT: &str = include_str!("../../scripts/credentials.sh");
 
-/// Longer than any certificate or key, in base64.
+/// The size limit of one base64-encoded certificate or key. No valid one is that large.
 const MAX_BYTES: usize = 64 << 10;
 
 /// The administrator's credentials of one cluster.
@@ -91,7 +91,7 @@ impl ClusterCredentials {
     }
 }
 
-/// A certificate for one person, and its key.
+/// A user's client certificate and its key.
 pub(crate) struct ClientCredentials {
     pub(crate) certificate: Certificates,
     /// The key, in PEM.
@@ -131,7 +131,8 @@ fn ca(text: &str, kubernetes: &'static str, etcd: &'static str) -> Result<Cluste
     })
 }
 
-/// The error for a missing or invalid credential. It has only the credential's name, because the content is secret.
+/// The error for a missing or invalid credential. The message has only the credential's name, because the content is
+/// secret.
 fn unreadable(name: &'static str) -> ApiError {
     let why = format!("cannot read the credentials: {name}");
     ApiError::new(ErrorClass::Retryable, why)

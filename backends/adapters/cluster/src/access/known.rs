@@ -84,7 +84,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(())
     }
 
-    /// Returns the cluster's CAs, once it has responded, and the CAs that are about to replace them.
+    /// Returns the cluster's CAs, if they are known, and the CAs that are about to replace them.
     pub(crate) fn cluster_ca(&self) -> (Option<ClusterCa>, Option<ClusterCa>) {
         let known = self.lock_ca();
         (known.current, known.next)

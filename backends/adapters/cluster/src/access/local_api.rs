@@ -1,4 +1,4 @@
-//! Lets a child process reach the Kubernetes API: a port on loopback leads into the tunnel.
+//! Lets a child process reach the Kubernetes API: a loopback port forwards to the SSH tunnel.
 //!
 //! The port forwards TLS unchanged, so it gives no access without credentials. It closes with this process, so a
 //! child that outlives Quorate cannot change the cluster.

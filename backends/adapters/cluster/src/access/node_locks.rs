@@ -1,4 +1,4 @@
-//! Lets one procedure at a time work on each machine.
+//! Locks that allow only one procedure at a time on each machine.
 
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;

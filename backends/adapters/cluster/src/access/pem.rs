@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 pub(crate) struct Certificates(Vec<CertificateDer<'static>>);
 
 impl Certificates {
-    /// Reads PEM. None if it has no certificate, or a broken one.
+    /// Parses PEM. Returns `None` if `pem` has no certificate, or has a malformed one.
     pub(crate) fn parse(pem: &[u8]) -> Option<Self> {
         let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
         all.ok().filter(|all| !all.is_empty()).map(Self)
@@ -89,7 +89,7 @@ pub(super) fn public_key(pem: &[u8]) -> Option<Zeroizing<String>> {
     Some(encode("PUBLIC KEY", &key))
 }
 
-/// DER as PEM, with 64 characters a line (RFC 7468).
+/// Encodes DER as PEM, with 64 characters per line (RFC 7468).
 fn encode(kind: &str, der: &[u8]) -> Zeroizing<String> {
     let encoded = Zeroizing::new(STANDARD.encode(der));
     // Reserve the full size, because a reallocation would leave a copy of the key in memory.

@@ -1,6 +1,6 @@
-//! Finds a control plane through which the cluster can be reached.
+//! Finds a control plane node through which the cluster can be reached.
 
-use super::concurrent::{BoxedFuture, FutureGroup, first_good};
+use super::concurrent::{BoxedFuture, FutureGroup, first_acceptable};
 use super::{
     ClusterAccess, ClusterCredentials, LOCAL_ETCD, PING_TIMEOUT, PublicAddresses, ROUTE_LIFETIME,
     credentials,
@@ -15,7 +15,8 @@ use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// The head start of the control plane node that responded last. If that node is dead, this time is lost.
+/// The head start of the control plane node that responded last. If that node is down, the search is delayed by this
+/// long.
 const LAST_HEAD_START: Duration = Duration::from_millis(1200);
 /// The head start of the manifest's control plane nodes over former ones: long enough for a login over a slow
 /// connection.
@@ -28,20 +29,21 @@ pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Gateways whose connections stay open, keyed by the machine that they go through and the member's address.
 pub(crate) type OpenGateways = Arc<Mutex<BTreeMap<(ResourceId, SocketAddrV4), EtcdGateway>>>;
 
-/// A control plane through which the cluster can be reached.
+/// A control plane node through which the cluster can be reached.
 #[derive(Debug, Clone)]
 pub(crate) struct ControlPlaneRoute {
     pub(crate) machine: ResourceId,
     pub(crate) credentials: Arc<ClusterCredentials>,
     /// Whether the machine's API server responds.
     pub(super) api_responds: bool,
-    /// Caches connections for repeated reads only: if a reused one breaks, it is unknown whether a change was sent.
+    /// Caches connections for repeated reads only: if a reused connection breaks, it is unknown whether a change was
+    /// sent.
     pub(crate) gateways: Option<OpenGateways>,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Returns a control plane node other than `excluded` that is reachable over SSH, has the administrator's
-    /// credentials, and whose etcd member has a leader. A dead machine delays this by just over a second.
+    /// credentials, and whose etcd member has a leader. A machine that is down delays the search by just over a second.
     pub(crate) async fn route(
         &self,
         addresses: &PublicAddresses,
@@ -58,7 +60,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let message = "no control plane node has a known address yet";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        let search = first_good(groups, |response| {
+        let search = first_acceptable(groups, |response| {
             response.as_ref().is_ok_and(|route| route.api_responds)
         });
         let responses = match tokio::time::timeout(SEARCH_TIMEOUT, search).await {
@@ -87,7 +89,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Err(no_control_plane(&errors))
     }
 
-    /// The control planes to try, in groups, each with its head start over the next group.
+    /// The control plane nodes to try, in groups, each with its head start over the next group.
     fn candidate_groups<'a>(
         &'a self,
         addresses: &'a PublicAddresses,

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 const LABEL: &str = "quorate.dev/addon";
 const PREFIX: &str = "quorate-addon-";
 const KEY: &str = "status";
-/// The time limit for an observation to check whether leftover objects still exist.
+/// The timeout for an observation's check of whether leftover objects still exist.
 const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The cluster's record of one add-on.

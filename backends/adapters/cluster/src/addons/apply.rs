@@ -103,7 +103,7 @@ impl ObjectClient {
         unless_missing(with_timeout(REQUEST_TIMEOUT, true, request).await).map(drop)
     }
 
-    /// Applies objects. Those that name no namespace go into `namespace`.
+    /// Applies objects. `namespace` is the default for objects that specify none.
     pub(super) async fn apply_all(
         &mut self,
         objects: &[Value],

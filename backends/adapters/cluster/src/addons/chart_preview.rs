@@ -20,7 +20,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Repairs wait for the observation, so a slow chart repository may delay it by no more than this.
+/// The timeout of a dry run. Repairs wait for the observation, so a slow chart repository must not delay it for long.
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl<R: JobRunner> ClusterAccess<R> {
@@ -84,7 +84,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             .fill_preview(client, addresses, addon, &marker.left, &mut preview)
             .await
         {
-            // A release that cannot be understood fails in its own step, and does not block the other add-ons.
+            // An invalid release fails in its own step, and does not block the other add-ons.
             Err(error) if error.class != ErrorClass::Invalid => Err(error),
             _ => Ok(Some(preview)),
         }

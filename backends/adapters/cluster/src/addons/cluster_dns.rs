@@ -1,6 +1,6 @@
 //! Runs CoreDNS on every node. kubeadm starts both of its pods on the first control plane node, so cluster DNS would be
-//! lost with that machine. Spreading the two pods would not be enough: kube-proxy sends queries to dead pods for more
-//! than 40 seconds, and a resolver waits five seconds for each response.
+//! lost with that machine. Spreading the two pods would not be enough: kube-proxy sends queries to unreachable pods for
+//! more than 40 seconds, and a resolver waits five seconds for each response.
 //!
 //! A DaemonSet takes over kubeadm's pod template, and the Service prefers the pod on the client's own node. kubeadm's
 //! Deployment is kept with zero replicas, because an upgrade reads and rewrites it. An upgrade also rewrites the
@@ -32,7 +32,7 @@ const KUBE_DNS: &str = "kube-dns";
 const APP_LABEL: &str = "k8s-app";
 /// A label that only the DaemonSet's pods have.
 const OWN_LABEL: &str = "quorate.dev/coredns";
-/// Prefers the Service's endpoint on the client's node, and uses others only if that one is not ready
+/// Prefers the Service's endpoint on the client's node, and uses others only if the local endpoint is not ready
 /// (<https://kubernetes.io/docs/concepts/services-networking/service/#traffic-distribution>).
 const SAME_NODE: &str = "PreferSameNode";
 /// How often to check whether the DaemonSet's first pods are ready.

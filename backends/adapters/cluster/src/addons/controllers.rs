@@ -15,8 +15,8 @@ const OS: &str = "kubernetes.io/os";
 
 /// Spreads the pods of each Deployment over providers if possible, unless it has its own spread constraints.
 ///
-/// A network plugin is installed while nodes join, and an even spread counts only the providers that
-/// have nodes by then. So the last pod waits for a node at a second provider, if there will be one.
+/// A network plugin is installed while nodes join, and an even spread counts only the providers that have nodes by
+/// then. So the last pod stays Pending until a node of a second provider joins, if the manifest guarantees such a node.
 pub(super) fn spread(manifest: &Manifest, objects: &mut [Value]) {
     for object in objects {
         let replicas = object["spec"]["replicas"].as_u64().unwrap_or(1);

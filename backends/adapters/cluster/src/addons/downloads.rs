@@ -1,4 +1,4 @@
-//! Tries the downloads of add-ons without installing anything.
+//! Checks that add-ons can be downloaded, without installing anything.
 
 use super::{builtin, cni, helm, releases};
 use quorate_kubernetes::HelmInput;

@@ -4,7 +4,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// The output of a chart.
+/// A chart as Helm has rendered it.
 #[derive(Default)]
 pub(super) struct RenderedChart {
     /// The name of the chart.

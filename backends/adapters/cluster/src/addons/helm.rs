@@ -13,7 +13,7 @@ use std::{fs, io};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-/// Helm limits the time of each hook, but not that of a whole command.
+/// The timeout of a Helm command. Helm's own timeout applies to each hook, not to the whole command.
 const HELM_TIMEOUT: Duration = Duration::from_secs(1800);
 /// The first version with `--labels` and `--dry-run=server`.
 const MIN_VERSION: [u32; 2] = [3, 13];
@@ -115,7 +115,7 @@ impl HelmRelease {
         release.ok_or_else(|| invalid("Helm did not print the release".to_owned()))
     }
 
-    /// How long each hook may take.
+    /// The timeout of each hook.
     pub(super) fn hook_timeout(&self) -> Duration {
         Duration::from_secs(self.addon.timeout.map_or(300, |it| it.0.as_secs()))
     }

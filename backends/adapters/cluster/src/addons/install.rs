@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep};
 /// How long a call waits before it responds with `Busy`.
 pub(crate) const ADDON_WAIT: Duration = Duration::from_secs(15);
 const READY_POLL: Duration = Duration::from_millis(500);
-/// Listing pods and nodes is expensive, so only one in this many polls does it.
+/// Listing pods and nodes is expensive, so they are listed only once per this many polls.
 const POLLS_PER_LIST: u32 = 4;
 
 /// A request to install one version of an add-on.

@@ -188,7 +188,7 @@ fn set_label(metadata: &mut NodeMetadata, key: &str, value: &str) {
     metadata.labels.sort();
 }
 
-/// The annotation with Longhorn's node tags, which its storage classes select by.
+/// The annotation with Longhorn's node tags, by which its StorageClasses select nodes.
 pub(crate) fn tags(manifest: &Manifest, metadata: &NodeMetadata) -> Option<(String, String)> {
     match manifest.spec.storage.as_ref()?.engine {
         StorageEngine::Longhorn => Some(super::longhorn::node_tags(label(metadata, PROVIDER)?)),

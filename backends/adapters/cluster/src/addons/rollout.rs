@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// A custom resource without a `Ready` condition is not awaited, so its controller gets this long to add the condition.
+/// A custom resource without a `Ready` condition is not awaited, so this delay gives its controller time to add the
+/// condition.
 const FIRST_STATUS_DELAY: Duration = Duration::from_secs(5);
 
 pub(super) enum RolloutContent {

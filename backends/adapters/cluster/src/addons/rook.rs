@@ -134,7 +134,7 @@ fn pool(name: &str, domain: &str, size: u32, root: Option<&str>) -> Value {
     pool
 }
 
-/// The field `replicated` of a pool.
+/// Returns the `spec.replicated` field of a CephBlockPool.
 pub(crate) fn replicated(size: u64) -> Value {
     json!({"size": size, "requireSafeReplicaSize": size > 1})
 }

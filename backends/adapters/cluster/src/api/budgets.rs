@@ -96,7 +96,7 @@ pub(super) fn blocking_budgets(budgets: &BudgetIndex<'_>, pods: &[&Pod]) -> Vec<
 }
 
 impl ListedBudget {
-    /// Returns `None` for a budget without a selector, which has no pods, and for an [`INSTANCE_MANAGER`]'s budget.
+    /// Returns `None` for a budget without a selector, which selects no pods, and for an [`INSTANCE_MANAGER`]'s budget.
     pub(super) fn parse(object: PodDisruptionBudget) -> Option<Self> {
         let selector = object.spec.as_ref()?.selector.clone()?;
         if selects(&object, INSTANCE_MANAGER) {

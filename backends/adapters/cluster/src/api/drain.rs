@@ -24,12 +24,12 @@ use serde_json::{Value, json};
 /// How many evictions run at the same time.
 const PARALLEL_EVICTIONS: usize = 20;
 /// The maximum number of PodDisruptionBudgets that an error message lists.
-const NAMED_BUDGETS: usize = 3;
+const MAX_LISTED_BUDGETS: usize = 3;
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Cordons a node and evicts its pods, as far as disruption budgets allow. Returns `Busy` until all are gone.
-    /// Static pods and DaemonSet pods stay, and data in an `emptyDir` is lost. Pods of cluster add-ons are evicted one
-    /// at a time. A drain for new taints skips the pods that tolerate them.
+    /// Cordons a node and evicts its pods, as far as disruption budgets allow. Returns `Busy` until all evicted pods
+    /// have terminated. Static pods and DaemonSet pods stay, and data in an `emptyDir` is lost. Pods of cluster add-ons
+    /// are evicted one at a time. A drain for new taints skips the pods that tolerate them.
     pub(crate) async fn drain(&self, call: &Call, machine: &ResourceId) -> CallResult {
         let client = self.api(&call.addresses).await?;
         let (name, taints) = (node_name(machine), drained_for(call));
@@ -81,10 +81,10 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
     {
         return Err(errors.swap_remove(at));
     }
-    let more = errors.len().saturating_sub(NAMED_BUDGETS);
+    let more = errors.len().saturating_sub(MAX_LISTED_BUDGETS);
     let budgets: Vec<_> = errors
         .into_iter()
-        .take(NAMED_BUDGETS)
+        .take(MAX_LISTED_BUDGETS)
         .map(|error| error.detail)
         .collect();
     let message = match (budgets.is_empty(), more) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 /// Waits up to `limit` for a response from the Kubernetes API.
 ///
 /// # Errors
-/// See [`api_error`]. After the limit: `Unknown` if the request `mutates`, else `Retryable`.
+/// See [`api_error`]. After the timeout: `Unknown` if the request `mutates`, else `Retryable`.
 pub(crate) async fn with_timeout<T>(
     limit: Duration,
     mutates: bool,

@@ -4,7 +4,7 @@
 
 use super::identity::with_identity;
 use super::node_state::{CONTROL_PLANE, DRAINED, MASTER, is_control_plane, is_drained};
-use super::rebalance::spread_again;
+use super::rebalance::rebalance_pods;
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use super::taints::ensure_drained;
 use crate::ClusterAccess;
@@ -21,11 +21,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// The kubelet also updates its Node, so after a conflict the Node is read again.
+/// How many times a Node is read and patched. The kubelet also updates the Node, which can cause conflicts.
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED_KEY: &str = "quorate.dev/labels";
-/// With this label kubeadm keeps control planes out of Services' load balancers.
+/// The label with which kubeadm excludes control plane nodes from the load balancers of Services.
 const EXCLUDE_FROM_LB: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 /// Labels that every kubelet sets. They are never removed, even if Quorate has also set them, because DaemonSets that
 /// select them would lose their pods.
@@ -82,7 +82,7 @@ impl<R: JobRunner> ClusterAccess<R> {
                     let workloads = self.manifest.spec.workloads.iter();
                     let workloads: Vec<&str> = workloads.map(|it| it.name.as_str()).collect();
                     // Rebalancing is best effort: the node is complete without it.
-                    let _ = spread_again(&client, &workloads, &name).await;
+                    let _ = rebalance_pods(&client, &workloads, &name).await;
                     return Ok(());
                 }
                 Ok(()) => return Ok(()),
@@ -139,7 +139,7 @@ fn label_patch(
     let live = taints_of(node);
     let mut taints = taints(&live, metadata, &previous);
     if drained {
-        // Kubernetes would remove this taint soon, but until then no pod could return.
+        // Kubernetes would remove this taint soon, but until then no pod could be scheduled on the node.
         taints.retain(|taint| taint["key"] != UNSCHEDULABLE);
     }
     let owned = OwnedLabels {

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 /// The number of objects per page, the same as kubectl requests.
 pub(crate) const PAGE_OBJECTS: u32 = 500;
-/// The longest pause allowed while the API server sends a page.
+/// The idle timeout while the API server sends a page.
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The size limit of a page. No page exceeds it, because etcd stores no object larger than 1.5 MiB.
 const PAGE_BYTES: u64 = 1 << 30;

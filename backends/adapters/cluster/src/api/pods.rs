@@ -1,4 +1,4 @@
-//! Nodes and pods in the scheduler's terms, for the autoscaler and for new taints.
+//! Converts nodes and pods to the scheduler's types, for the autoscaler and for new taints.
 
 use super::pages::Pages;
 use super::pod_state::{is_evictable, is_finished, is_unschedulable, node_of};
@@ -101,7 +101,7 @@ pub(super) fn pods_view(
     }
     for daemon in objects.controllers.values() {
         let template = objects.resolve(&daemon.pod).template.of_daemon_set();
-        view.daemons.push(templates.number(template));
+        view.daemons.push(templates.index_of(template));
     }
     view.templates = templates.list;
     Ok(view)
@@ -114,7 +114,7 @@ struct Templates {
 }
 
 impl Templates {
-    fn number(&mut self, template: PodTemplate) -> usize {
+    fn index_of(&mut self, template: PodTemplate) -> usize {
         let entry = self.indices.entry(Arc::new(template));
         *entry.or_insert_with_key(|template| {
             self.list.push(Arc::clone(template));
@@ -147,7 +147,7 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
         }
         .reason_not_to_evict(),
         unknown_rule: spec.unknown_rules.into_iter().next(),
-        template: templates.number(spec.template),
+        template: templates.index_of(spec.template),
         count: 1,
         terminating: parsed.is_terminating,
     })

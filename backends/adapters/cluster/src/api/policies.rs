@@ -12,7 +12,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Short, because repairs wait for the observation and do not depend on NetworkPolicies.
+/// The timeout is short, because repairs wait for the observation and do not depend on NetworkPolicies.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The names of containers that enforce policies on their node.

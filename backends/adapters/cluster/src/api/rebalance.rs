@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 /// Evicts one pod of each workload that runs at a single provider, if its strict spread constraint and its disruption
 /// budget allow that. The scheduler then puts the replacement at the provider of `node`, which accepts pods again.
-pub(super) async fn spread_again(
+pub(super) async fn rebalance_pods(
     client: &Client,
     workloads: &[&str],
     node: &str,

@@ -1,7 +1,7 @@
 //! Checks a Node's readiness after a reboot, and uncordons it.
 
 use super::node_state::{DRAINED, is_drained, node_ready};
-use super::rebalance::spread_again;
+use super::rebalance::rebalance_pods;
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
@@ -31,8 +31,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         }))
     }
 
-    /// Uncordons a node if Quorate has drained it. Then rebalances pods that the drain has concentrated in one
-    /// location.
+    /// Uncordons a node if Quorate has drained it. Then rebalances pods that the drain has concentrated at one
+    /// provider.
     pub(crate) async fn end_drain(
         &self,
         addresses: &PublicAddresses,
@@ -54,7 +54,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             let workloads = self.manifest.spec.workloads.iter();
             let workloads: Vec<&str> = workloads.map(|it| it.name.as_str()).collect();
             // Rebalancing is best effort: the node works without it.
-            let _ = spread_again(&client, &workloads, &name).await;
+            let _ = rebalance_pods(&client, &workloads, &name).await;
         }
         Ok(())
     }

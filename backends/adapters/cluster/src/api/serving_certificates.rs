@@ -29,7 +29,8 @@ const NODES_GROUP: &str = "system:nodes";
 const USAGES: [&str; 3] = ["digital signature", "key encipherment", "server auth"];
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Approves the newest request, the only one a kubelet waits for: [`quorate_node::ClusterStep::ApproveKubelet`].
+    /// Approves a kubelet's newest CertificateSigningRequest, the only one that the kubelet waits for. See
+    /// [`quorate_node::ClusterStep::ApproveKubelet`].
     pub(crate) async fn approve_kubelet(
         &self,
         addresses: &PublicAddresses,

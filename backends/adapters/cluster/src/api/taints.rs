@@ -1,4 +1,4 @@
-//! NoExecute taints of real nodes, and the pods that they evict.
+//! The NoExecute taints of nodes, and the pods that they evict.
 
 use super::pages::pods_on;
 use super::pod_state::{is_evictable, is_terminating};
@@ -23,14 +23,15 @@ pub(super) fn evicting_taints_of(node: &Node) -> Vec<Taint> {
     evicting.collect()
 }
 
-/// Whether these taints evict a pod, at once or later. A pod that cannot be read counts as evicted.
+/// Whether these taints evict a pod, immediately or after `tolerationSeconds`. A pod that cannot be read counts as
+/// evicted.
 pub(super) fn is_evicted_by(pod: &Pod, taints: &[Taint]) -> bool {
     let parsed = pod_from_json(&to_json(pod));
     parsed.map_or(true, |parsed| parsed.spec.template.is_evicted_by(taints))
 }
 
 /// Checks that the new NoExecute taints in `metadata` would evict no pod from the node. The plan has drained the node,
-/// but somebody may have uncordoned it since.
+/// but a user may have uncordoned it since.
 ///
 /// # Errors
 /// `Busy`: the taints would evict a pod.

@@ -124,7 +124,7 @@ async fn pods_are_spread_again_after_a_drain() {
     }
     api.store.lock().unwrap().protected_pods = vec!["db-1".to_owned()];
     let client = access.api(&call.addresses).await.unwrap();
-    let again = super::rebalance::spread_again(&client, &["db", "web"], "shop-w-1");
+    let again = super::rebalance::rebalance_pods(&client, &["db", "web"], "shop-w-1");
     again.await.unwrap();
     let left = ["web-1", "web-2", "db-1", "db-2"].map(|name| {
         let path = format!("/api/v1/namespaces/default/pods/{name}");

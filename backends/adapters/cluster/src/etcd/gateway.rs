@@ -73,8 +73,7 @@ impl EtcdGateway {
         })
     }
 
-    /// All members. etcd 3.5 and newer confirm the list with a quorum; older ones ignore that
-    /// option.
+    /// Lists all members. The read is linearizable since etcd 3.5; older versions ignore that option.
     pub(crate) async fn members(&self, timeout: Duration) -> Result<Vec<ListedMember>, EtcdError> {
         let request = json!({"linearizable": true});
         let response: MemberList = self.post("cluster/member/list", &request, timeout).await?;
@@ -107,7 +106,7 @@ impl EtcdGateway {
             .map(drop)
     }
 
-    /// Reads a path that responds with plain text.
+    /// Sends a GET request to a plain-text endpoint, such as `metrics`.
     pub(crate) async fn text(&self, path: &str, timeout: Duration) -> Result<String, EtcdError> {
         let url = format!("https://{}/{path}", self.addr);
         let started = Instant::now();

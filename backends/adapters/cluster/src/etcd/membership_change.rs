@@ -1,5 +1,5 @@
-//! Changes of etcd's membership. If etcd refuses one, the error is [`ErrorClass::Refused`] with etcd's own message. A
-//! change that has already been made counts as done.
+//! Changes of etcd's membership. If etcd refuses a change, the error is [`ErrorClass::Refused`] with etcd's own
+//! message. A change that has already been made counts as done.
 
 use super::observe::{MachinesByAddress, ObservedMembers, machine_of};
 use super::snapshot::ChangeAttempt;
@@ -80,7 +80,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let leader = self.gateway(&route, addresses, at).await?;
         match leader.transfer(to).await {
             Ok(()) => Ok(Reply::Done),
-            // Leadership has changed in the meantime: the next attempt reads it again.
+            // Leadership has changed in the meantime: the next attempt finds the new leader.
             Err(EtcdError::Refused { message, .. }) if message.contains("not leader") => {
                 Err(ApiError::new(ErrorClass::Retryable, message))
             }
@@ -114,8 +114,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     /// Removes a machine's non-voting member, which an interrupted join leaves behind. If that member never started, it
-    /// prevents etcd from accepting another. If it has started, kubeadm would reuse it, but it cannot start without its
-    /// former data.
+    /// prevents etcd from accepting another member. If the member has started, kubeadm would reuse it, but the member
+    /// cannot start again without its former data.
     pub(crate) async fn remove_non_voter(
         &self,
         addresses: &PublicAddresses,

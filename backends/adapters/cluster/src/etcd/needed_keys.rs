@@ -18,7 +18,7 @@ const BRANCH: u64 = 1;
 const LEAF: u64 = 2;
 const MAGIC: u64 = 0xED0C_DAED;
 /// A tree depth that even the largest etcd database does not reach.
-const LEVELS_MAX: u32 = 32;
+const MAX_DEPTH: u32 = 32;
 
 /// Returns the names of the keys that the snapshot's current values are encrypted with.
 ///
@@ -29,8 +29,8 @@ pub(crate) fn needed_keys(snapshot: &Path) -> io::Result<BTreeSet<String>> {
     // In a snapshot, the first page always describes the database.
     let mut meta = [0; 40];
     file.read_exact_at(&mut meta, 0)?;
-    let page_bytes = number(&meta, 24, 4)?;
-    if number(&meta, 16, 4)? != MAGIC || page_bytes < 512 {
+    let page_bytes = read_number(&meta, 24, 4)?;
+    if read_number(&meta, 16, 4)? != MAGIC || page_bytes < 512 {
         return Err(damaged());
     }
     let pages_left = file.metadata()?.len() / page_bytes;
@@ -40,21 +40,21 @@ pub(crate) fn needed_keys(snapshot: &Path) -> io::Result<BTreeSet<String>> {
         pages_left,
     };
     let mut bucket = None;
-    let root = database.page(number(&meta, 32, 8)?)?;
-    database.walk(&root, LEVELS_MAX, &mut |name, value| {
+    let root = database.page(read_number(&meta, 32, 8)?)?;
+    database.walk(&root, MAX_DEPTH, &mut |name, value| {
         if name == b"key" {
             bucket = Some(value.to_vec());
         }
         Ok(())
     })?;
     let bucket = bucket.ok_or_else(damaged)?;
-    let tree = match number(&bucket, 0, 8)? {
+    let tree = match read_number(&bucket, 0, 8)? {
         // A small tree has no page of its own.
         0 => bucket.get(HEADER_BYTES..).ok_or_else(damaged)?.to_vec(),
         page => database.page(page)?,
     };
     let mut encrypted = BTreeMap::new();
-    database.walk(&tree, LEVELS_MAX, &mut |_, revision| {
+    database.walk(&tree, MAX_DEPTH, &mut |_, revision| {
         let name = field(revision, 1).ok_or_else(damaged)?;
         // The last revision of a deleted value contains only its name.
         match field(revision, 5).and_then(key_of) {
@@ -86,7 +86,7 @@ impl Database {
         let start = page_id.checked_mul(self.page_bytes).ok_or_else(damaged)?;
         let mut head = [0; HEADER_BYTES];
         self.file.read_exact_at(&mut head, start)?;
-        let pages = number(&head, 12, 4)? + 1;
+        let pages = read_number(&head, 12, 4)? + 1;
         self.pages_left = self.pages_left.checked_sub(pages).ok_or_else(damaged)?;
         let mut page = vec![0; (pages * self.page_bytes) as usize];
         self.file.read_exact_at(&mut page, start)?;
@@ -96,17 +96,17 @@ impl Database {
     /// Calls `visit` with the key and value of every entry below a page, in order.
     fn walk(&mut self, page: &[u8], levels: u32, visit: &mut EntryReader<'_>) -> io::Result<()> {
         let levels = levels.checked_sub(1).ok_or_else(damaged)?;
-        let (kind, count) = (number(page, 8, 2)?, number(page, 10, 2)? as usize);
+        let (kind, count) = (read_number(page, 8, 2)?, read_number(page, 10, 2)? as usize);
         for element in (0..count).map(|index| HEADER_BYTES + index * 16) {
             match kind {
                 BRANCH => {
-                    let below = self.page(number(page, element + 8, 8)?)?;
+                    let below = self.page(read_number(page, element + 8, 8)?)?;
                     self.walk(&below, levels, visit)?;
                 }
                 LEAF => {
-                    let start = element + number(page, element + 4, 4)? as usize;
-                    let key_len = number(page, element + 8, 4)? as usize;
-                    let value_len = number(page, element + 12, 4)? as usize;
+                    let start = element + read_number(page, element + 4, 4)? as usize;
+                    let key_len = read_number(page, element + 8, 4)? as usize;
+                    let value_len = read_number(page, element + 12, 4)? as usize;
                     visit(
                         bytes(page, start, key_len)?,
                         bytes(page, start + key_len, value_len)?,
@@ -125,7 +125,7 @@ fn bytes(all: &[u8], start: usize, length: usize) -> io::Result<&[u8]> {
 }
 
 /// Reads a little-endian number of up to eight bytes.
-fn number(all: &[u8], start: usize, length: usize) -> io::Result<u64> {
+fn read_number(all: &[u8], start: usize, length: usize) -> io::Result<u64> {
     let digits = bytes(all, start, length)?.iter().rev();
     Ok(digits.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
 }

@@ -119,8 +119,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         })
     }
 
-    /// Records which members respond or are connected. Connections count because a new member replicates the log at
-    /// once, but may not serve clients until etcd's request timeout passes if its own announcement came in a snapshot.
+    /// Records which members respond or are connected. Connections count because a new member replicates the log
+    /// immediately, but may serve clients only later: if the member's own announcement arrived in a snapshot, the
+    /// member first waits for etcd's request timeout.
     pub(crate) async fn track_members(
         &self,
         addresses: &PublicAddresses,

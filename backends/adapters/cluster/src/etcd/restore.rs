@@ -1,7 +1,7 @@
 //! Executes the steps that restore etcd after a permanent loss of quorum.
 //!
-//! All data written since the snapshot is lost, so only a person can decide this. The CLI shows the steps and asks for
-//! confirmation, and [`RestoreProgress`](super::RestoreProgress) records which steps are done.
+//! All data written since the snapshot is lost, so only the user can decide to restore. The CLI shows the steps and
+//! asks for confirmation, and [`RestoreProgress`](super::RestoreProgress) records which steps are done.
 
 use crate::ClusterAccess;
 use quorate_hosts::JobRunner;

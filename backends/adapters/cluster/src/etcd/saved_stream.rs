@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 const SCRIPT: &str = include_str!("../../scripts/snapshot.sh");
 
-/// The time limit of one job. Chunks are sized to take a few seconds.
+/// The timeout of one job. Chunks are sized to take a few seconds.
 const JOB_TIMEOUT: Duration = Duration::from_secs(45);
 /// How long a download retries jobs that fail or return no data.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
@@ -40,7 +40,7 @@ pub(super) struct SavedStream {
 }
 
 impl SavedStream {
-    /// Asks the node to save a new snapshot. Returns None if it cannot.
+    /// Asks the node to save a new snapshot. Returns `None` if the node cannot save one.
     pub(super) async fn start(run: NodeJobs) -> Option<Self> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
         let stream = Self {

@@ -1,5 +1,4 @@
-//! Takes snapshots of etcd through the gateway. A file gets its name only when it is complete and
-//! valid.
+//! Takes snapshots of etcd through the gateway. A file gets its final name only when it is complete and valid.
 //!
 //! The stream has one JSON object per line, each with a piece of the database in base64. The last 32 bytes are the
 //! SHA-256 of the rest. The file is identical to that of `etcdctl snapshot save`. etcd cannot resume the stream,
@@ -34,7 +33,7 @@ use tokio::time::Instant;
 const CHANGE_WAIT: Duration = Duration::from_secs(45);
 /// The name of the background task. No add-on can have this name.
 pub(super) const SNAPSHOT_TASK: &str = "etcd snapshot";
-/// How long the stream may stall.
+/// The idle timeout of the stream.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a join waits for its snapshot: 100 MB at 40 Mb/s. Most snapshots finish before the join has its token.
 const JOIN_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -42,9 +41,10 @@ const JOIN_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_REUSE_AGE: SignedDuration = SignedDuration::from_hours(1);
 /// If a file was written this long after the time in its name, it is assumed to be a copy, not a slow download.
 const LONGEST_DOWNLOAD: SignedDuration = SignedDuration::from_hours(12);
-/// Twice etcd's largest recommended database size, so that a machine cannot fill the local disk.
+/// The size limit of a snapshot: twice etcd's largest recommended database size, so that a machine cannot fill the
+/// local disk.
 const MAX_SNAPSHOT_BYTES: u64 = 16 << 30;
-/// A line normally has 32 kB. A much longer one is an error.
+/// The size limit of a line of the stream. A line normally has 32 kB.
 const MAX_LINE_BYTES: usize = 4 << 20;
 
 /// A snapshot that was taken.

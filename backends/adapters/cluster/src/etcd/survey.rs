@@ -13,7 +13,7 @@ use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 use quorate_node::EtcdPaths;
 
-/// Long enough to copy 8 GB and read them with etcd's tool.
+/// The timeout for one node: long enough to copy 8 GB and read them with etcd's tool.
 const SURVEY_TIMEOUT: Span = Span::from_secs(180);
 
 /// The state of etcd on one control plane node.
@@ -37,7 +37,7 @@ pub struct SurvivingMember {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Surveys every control plane that has an address.
+    /// Surveys every control plane node that has an address.
     pub async fn survey(
         &self,
         addresses: &PublicAddresses,

@@ -6,7 +6,7 @@ use quorate_hosts::JobRunner;
 use quorate_manifest::time::Span;
 use quorate_model::call::{Call, CallResult};
 
-/// How long the removal of a member waits for its machine, which is often dead.
+/// The timeout for stopping the API server. The machine of a removed member is often down.
 const MACHINE_TIMEOUT: Span = Span::from_secs(8);
 
 impl<R: JobRunner> ClusterAdapter<R> {

@@ -1,4 +1,4 @@
-//! Kubeconfigs for people: the administrator's, and personal ones with a certificate that expires.
+//! Kubeconfigs for the administrator, and for individual users with a client certificate that expires.
 
 use super::kubeconfig::{self, ApiEndpoint, KubeconfigUser};
 use crate::ClusterAdapter;
@@ -96,7 +96,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         })
     }
 
-    /// A kubeconfig for a person, with a new certificate that a control plane node issues.
+    /// A kubeconfig for a user, with a new certificate that a control plane node issues.
     ///
     /// # Errors
     /// As [`Self::kubeconfig`].

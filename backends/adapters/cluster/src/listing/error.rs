@@ -11,7 +11,7 @@ pub enum ListingError {
     /// The server does not have this kind of resource (404).
     #[error("{0}")]
     NotFound(String),
-    /// Anything else.
+    /// Any other error.
     #[error("{0}")]
     Failed(String),
 }

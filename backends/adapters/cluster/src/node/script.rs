@@ -21,7 +21,7 @@ const FAILSAFE_LOCK_WAIT: Duration = Duration::from_secs(3_600);
 /// The longest time that a script needs to exit after its own timeout.
 const MARGIN: Duration = Duration::from_secs(15);
 
-/// The shell line that reports success for a step that has no command of its own to report on.
+/// The shell line that reports success, for a step whose result is not that of a single command.
 const SUCCESS: &str = "answer true\n";
 
 /// Builds the jobs of one procedure.

@@ -89,7 +89,8 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         self.request(ClusterObjects::read).await
     }
 
-    /// Sends idempotent requests, with retries. Connections may break during a restore, so each attempt gets a client.
+    /// Sends idempotent requests, with retries. Connections may break during a restore, so each attempt gets a new
+    /// client.
     async fn request<T>(
         &self,
         send: impl AsyncFn(&ApiRequests) -> Result<T, ApiError>,

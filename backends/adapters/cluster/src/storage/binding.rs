@@ -150,10 +150,11 @@ impl BindingState {
     }
 }
 
-/// Replaces a PersistentVolume unless it matches `desired`. Returns whether it is bound; callers repeat until it is.
+/// Replaces a PersistentVolume unless it matches `desired`. Returns whether the volume is bound. Callers retry until it
+/// is.
 ///
 /// # Errors
-/// `Refused`: a volume of this name belongs to another claim. Others as for the API.
+/// `Refused`: a volume of this name belongs to another claim. Errors of the Kubernetes API keep their class.
 pub(super) async fn replace(
     requests: &ApiRequests,
     desired: &PersistentVolume,

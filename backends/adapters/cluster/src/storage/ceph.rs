@@ -50,7 +50,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Moves a monitor or restarts Rook's operator, if that is still needed.
     ///
     /// # Errors
-    /// `Busy`: Ceph does not respond, or the operator is restarting. Others as for the API.
+    /// `Busy`: Ceph does not respond, or the operator is restarting. Errors of the Kubernetes API keep their class.
     pub(super) async fn maintain_ceph(&self, call: &Call) -> CallResult {
         let client = self.api(&call.addresses).await?;
         let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
@@ -170,7 +170,7 @@ impl NodeChange<'_> {
         )))
     }
 
-    /// The monitors on the node that Ceph has in its map.
+    /// The node's monitors that are in Ceph's monitor map.
     fn monitors<'s>(&self, state: &'s CephState) -> Vec<&'s str> {
         let nodes = &self.ceph.rook.monitors;
         let is_here = |name: &&str| nodes.get(*name).is_some_and(|node| node == self.node);

@@ -74,7 +74,8 @@ pub(super) async fn change(
     match (detaches, is_ready) {
         // The kubelet is back and terminates the pods itself.
         (true, true) => return Ok(()),
-        // Clear `volumesInUse`, or the attach/detach controller waits six minutes. It skips volumes whose pod exists.
+        // Clear `volumesInUse`, or the attach/detach controller waits six minutes. The controller does not detach a
+        // volume whose pod still exists.
         (true, false) => {
             requests
                 .patch_node_status(target, json!({"volumesInUse": null}))

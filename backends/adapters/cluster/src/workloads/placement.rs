@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 /// The first minor release of Kubernetes that honors `matchLabelKeys`.
 const MATCH_LABEL_KEYS: u32 = 27;
 
-/// Returns the scheduling fields of a workload's pod template. They are preferences unless the manifest requires more,
-/// because after the loss of a provider the pods must be able to start at the other providers.
+/// Returns the scheduling fields of a workload's pod template. The fields are preferences unless the manifest requires
+/// more, because after the loss of a provider the pods must be able to start at the other providers.
 #[must_use]
 pub(crate) fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     let mut fields = json!({});

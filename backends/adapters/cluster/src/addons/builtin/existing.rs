@@ -1,4 +1,4 @@
-//! Keeps a built-in add-on from replacing what the user has installed.
+//! Prevents a built-in add-on from replacing what the user has installed.
 
 use super::local_path::{CLASS, IS_DEFAULT};
 use crate::addons::release_edits::find_object;
@@ -78,7 +78,7 @@ pub(super) fn respect(
             );
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
-        // The newest of several default classes wins, so new claims would lose their replication.
+        // Kubernetes uses the newest of several default classes, so new claims would lose their replication.
         let annotations = &other["annotations"];
         let is_default =
             annotations[IS_DEFAULT] == "true" || annotations[IS_DEFAULT_BETA] == "true";

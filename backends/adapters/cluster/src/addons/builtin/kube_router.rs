@@ -70,15 +70,16 @@ pub(super) fn adapt(
 
 /// Sets the firewall and range arguments, and keeps all others.
 fn set_arguments(router: &mut Value, ranges: &[String]) {
-    let mut ours = FIREWALL_ONLY.to_vec();
-    ours.extend(ranges.iter().map(String::as_str));
+    let mut required_args = FIREWALL_ONLY.to_vec();
+    required_args.extend(ranges.iter().map(String::as_str));
     let given = router["args"].as_array().into_iter().flatten();
     let mut args: Vec<&str> = given.filter_map(Value::as_str).collect();
     args.retain(|old| {
-        ours.iter()
+        required_args
+            .iter()
             .all(|new| new.split('=').next() != old.split('=').next())
     });
-    args.extend(ours);
+    args.extend(required_args);
     router["args"] = json!(args);
 }
 

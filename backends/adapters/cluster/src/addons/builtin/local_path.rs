@@ -1,4 +1,4 @@
-//! Adapts local-path-provisioner, which makes a directory on a node for each volume.
+//! Adapts local-path-provisioner, which creates a directory on a node for each volume.
 
 use crate::addons::manifest_text::parse_objects;
 use crate::addons::release_edits::{adapt_probes, container, find_object, unexpected_manifest};

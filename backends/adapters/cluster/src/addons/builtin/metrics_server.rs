@@ -1,4 +1,4 @@
-//! Runs metrics-server beside each API server, so that it survives every failure that the API does.
+//! Runs metrics-server on every control plane node, so that metrics are available whenever the API is.
 
 use crate::addons::release_edits::{adapt_probes, container, find_object, remove_field};
 use crate::api::CONTROL_PLANE;

@@ -110,7 +110,7 @@ fn loses_data(id: &ObjectId, hook: &Value, live: &Value) -> bool {
     }
 }
 
-/// Lets the Jobs of an interrupted revision finish, because the next revision would delete them in the middle of their work.
+/// Waits for the hook Jobs of an interrupted revision, because the next revision would delete them while they run.
 pub(super) async fn await_running(
     api: &mut ObjectClient,
     helm: &HelmRelease,

@@ -1,4 +1,5 @@
-//! Decides whether one object needs another. When uncertain, assumes so: a wrong guess only prevents a deletion.
+//! Decides whether one object needs another. When uncertain, assumes a dependency, because a false positive only
+//! prevents a deletion.
 
 use crate::addons::readiness::is_custom;
 use quorate_kubernetes::ObjectId;

@@ -1,4 +1,4 @@
-//! Errors of etcd, and what they mean for the engine.
+//! Errors of etcd, and their mapping to the engine's error classes.
 
 use quorate_model::call::{ApiError, ErrorClass};
 

@@ -47,7 +47,8 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     }
 }
 
-/// Another pod of the claim's StatefulSet, as a stand-in: the claim's own pod exists only once earlier ones are Ready.
+/// Returns another pod of the claim's StatefulSet as a substitute, because the claim's own pod is created only after
+/// the pods with lower ordinals are Ready.
 fn sibling_pod<'a>(objects: &'a ClusterObjects, claim: &str) -> Option<&'a Pod> {
     objects
         .pods

@@ -14,7 +14,8 @@ use tokio::time::{Instant, sleep};
 
 const CONFIG_MAPS: &str = "/api/v1/namespaces/kube-system/configmaps";
 const LABEL: &str = "quorate.dev/volume-restore";
-/// Long enough for the controller manager to start and win its leader election after a restore of etcd.
+/// The timeout for binding a volume: long enough for the controller manager to start and win its leader election after
+/// a restore of etcd.
 const BINDING_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The claims whose PersistentVolume is being replaced.

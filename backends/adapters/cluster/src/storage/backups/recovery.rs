@@ -38,7 +38,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// The control plane nodes that have a machine.
     ///
     /// # Errors
-    /// As for the API.
+    /// A request to the Kubernetes API fails.
     pub async fn control_plane_nodes(&self) -> Result<Vec<String>, ApiError> {
         let nodes = self.objects().await?.nodes;
         let names = nodes
@@ -51,7 +51,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// Connects the kubelets of these nodes to the API server, or disconnects them.
     ///
     /// # Errors
-    /// As for machines.
+    /// The job on a machine fails.
     pub async fn connect_kubelets(
         &self,
         nodes: &[String],
@@ -67,7 +67,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// Whether [`Self::connect_kubelets`] has disconnected the kubelet of this node.
     ///
     /// # Errors
-    /// As for machines.
+    /// The job on a machine fails.
     pub async fn is_kubelet_disconnected(&self, node: &str) -> Result<bool, ApiError> {
         let job = volume_backups::find_kubelet_disconnection();
         Ok(!self.run(node, job).await?.is_empty())
@@ -76,7 +76,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// Makes sure that no pod starts with an empty volume when kubelets connect.
     ///
     /// # Errors
-    /// As for the API.
+    /// A request to the Kubernetes API fails.
     pub async fn prepare_recovery(&self) -> Result<RecoveredClaims, ApiError> {
         self.finish_rebinding().await?;
         // Drop the records of unfinished volume moves, because both their source and their target are lost.

@@ -69,7 +69,8 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// Restores one claim.
     ///
     /// # Errors
-    /// `Invalid`: the target exists or is in use, or the backup cannot be restored. Others as for the API and machines.
+    /// `Invalid`: the target exists or is in use, or the backup cannot be restored. Errors of the Kubernetes API and of
+    /// jobs on machines keep their class.
     pub async fn restore(
         &self,
         request: &ClaimRestore<'_>,
@@ -239,7 +240,8 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     }
 }
 
-/// Checks the UID first: the pod of a deleted Node is garbage collected, and a StatefulSet reuses its name.
+/// Deletes a pod unless another pod has replaced it. Checks the UID first: the pod of a deleted Node is garbage
+/// collected, and a StatefulSet reuses its name.
 async fn delete_unless_replaced(
     requests: &ApiRequests,
     pod: &Pod,

@@ -16,7 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A backup counts as recent for two backup intervals plus this margin, so one failed attempt does not raise an alert.
 const GRACE_SECONDS: u64 = 600;
-/// The age up to which a database backup is recent. CloudNativePG archives its WAL between often weekly base backups.
+/// The maximum age of a recent database backup. Base backups are often weekly, and CloudNativePG archives the WAL
+/// between them.
 const DATABASE_MAX_AGE_S: i64 = 8 * 86_400;
 
 /// The CloudNativePG Clusters that have a recent Backup, or `None` if that is unknown.
@@ -160,7 +161,7 @@ impl NodeReports {
         self.by_node.get(node)?.get(key)
     }
 
-    /// A time in the far future comes from a wrong clock, and proves nothing.
+    /// Whether a backup is recent. A time far in the future comes from a wrong clock, and does not count.
     fn is_recent(&self, record: &BackupRecord) -> bool {
         let now = Timestamp::now().as_second();
         record

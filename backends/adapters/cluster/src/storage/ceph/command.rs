@@ -16,7 +16,7 @@ const QUERY_SCRIPT: &str = include_str!("../../../scripts/ask_ceph.py");
 const CONNECT_TIMEOUT: u64 = 5;
 
 /// Runs commands in one Ceph cluster. All errors are `Busy`: they say nothing about the route to the API server, and
-/// every command here can be repeated.
+/// every command here is safe to retry.
 pub(super) struct CephCommand<'a> {
     requests: &'a ApiRequests,
     operator: &'a ExecTarget,
@@ -149,7 +149,8 @@ impl<'a> CephCommand<'a> {
         output.map_err(|why| busy(format!("`ceph {}`: {}", arguments.join(" "), why.detail)))
     }
 
-    /// In seconds. Without it, a command would wait forever for a missing manager, and keep running in the pod.
+    /// The timeout for Ceph's response, in seconds. Without a timeout, a command would wait forever for a missing
+    /// manager, and keep running in the pod.
     fn response_timeout(&self) -> u64 {
         self.requests.time_left().as_secs() + 1
     }

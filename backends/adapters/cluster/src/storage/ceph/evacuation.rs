@@ -1,4 +1,4 @@
-//! Moves Ceph's data and monitor off a node, and undoes that.
+//! Moves Ceph's data and monitor off a node (an evacuation), or cancels the evacuation.
 //!
 //! An OSD gets the CRUSH weight 0 and is marked out. If it kept its weight, its data would move a second time when it
 //! is purged.
@@ -91,7 +91,7 @@ impl NodeChange<'_> {
         Ok(())
     }
 
-    /// Gives the OSDs their data back. A monitor that has moved stays where it is.
+    /// Restores the CRUSH weight and the `in` state of the node's OSDs. A monitor that has moved is not moved back.
     pub(in crate::storage) async fn end_evacuation(self) -> Result<(), ApiError> {
         let Some(record) = self.ceph.rook.evacuations.get(self.node) else {
             return Ok(());

@@ -23,8 +23,8 @@ use std::time::Duration;
 
 /// The timeout of the query. A primary on a lost node must not use up the time of an observation.
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(6);
-/// How long and how often a switchover is polled.
-const PROMOTION_TIME: Duration = Duration::from_secs(10);
+/// The timeout and the poll interval for the promotion of a replica.
+const PROMOTION_TIMEOUT: Duration = Duration::from_secs(10);
 const PROMOTION_POLL: Duration = Duration::from_millis(250);
 /// The limits within which a replica counts as caught up. Under load, a replica is always a little behind.
 const MAX_BYTES_BEHIND: i64 = 64 << 20;
@@ -252,7 +252,7 @@ impl CnpgCluster {
         let pods = format!("/api/v1/namespaces/{namespace}/pods");
         let labelling = label_primary(requests, &clusters, name, &pods, replica);
         // If this fails, the operator sets the label a few seconds later.
-        drop(tokio::time::timeout(PROMOTION_TIME, labelling).await);
+        drop(tokio::time::timeout(PROMOTION_TIMEOUT, labelling).await);
         Ok(())
     }
 }

@@ -20,7 +20,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Measures the replicas that would be removed from a machine next, and the disks that may get their data.
     ///
     /// # Errors
-    /// `Refused`: a disk has too little free space, or a size is unknown. Others as for machines.
+    /// `Refused`: a disk has too little free space, or a size is unknown. Errors of jobs on machines keep their class.
     pub(in crate::storage) async fn check_replica_space(
         &self,
         databases: &Databases<'_>,

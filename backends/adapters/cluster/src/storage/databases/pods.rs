@@ -36,7 +36,8 @@ pub(in crate::storage) fn problem(pod: &Pod) -> Option<String> {
     Some(format!("the pod {} {state}", pod.name_any()))
 }
 
-/// The kubelet sets `Ready` to False when it starts a pod, so a later transition means that the pod was Ready.
+/// Whether a pod is or was Ready. The kubelet sets `Ready` to False when it starts a pod, so a later transition means
+/// that the pod was Ready.
 pub(super) fn has_been_ready(pod: &Pod) -> bool {
     let started = pod.status.as_ref().and_then(|it| it.start_time.as_ref());
     let changed = condition(pod, "Ready").and_then(|it| it.last_transition_time.as_ref());

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 pub(super) const VOLUMES: &str = "/api/v1/persistentvolumes";
 /// How long to wait for a provisioner to delete released volumes before their node is drained, and how often to poll.
-const RECLAIM_TIME: Duration = Duration::from_secs(20);
+const RECLAIM_TIMEOUT: Duration = Duration::from_secs(20);
 const RECLAIM_POLL: Duration = Duration::from_millis(500);
 
 impl DatabaseReplica<'_> {
@@ -81,7 +81,7 @@ impl Databases<'_> {
             }
         };
         // If the provisioner does not work, the volume stays Released, which blocks nothing.
-        drop(tokio::time::timeout(RECLAIM_TIME, reclaimed).await);
+        drop(tokio::time::timeout(RECLAIM_TIMEOUT, reclaimed).await);
         Ok(())
     }
 }

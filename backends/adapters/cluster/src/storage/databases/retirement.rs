@@ -91,7 +91,8 @@ impl<'a> Database<'a> {
             return Ok(None);
         };
         if let Some(reason) = view.reason_not_to_retire(machine) {
-            // If a replica here is already retired, the call is done: the next one waits for that one's successor.
+            // If a replica here is already retired, the call is done: the next retirement has to wait for the retired
+            // replica's successor.
             let mut on_machine = view.replicas.iter().filter(|it| it.machine == *machine);
             let is_done = on_machine.any(|it| it.state == ReplicaState::Retired);
             return if is_done && replica.retirement.is_none() {

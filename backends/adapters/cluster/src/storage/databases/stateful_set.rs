@@ -93,7 +93,8 @@ pub(super) fn describe(set: &StatefulSet, pods: &[&Pod]) -> DatabaseDescription 
     }
 }
 
-/// The probe of a sidecar without access to the data does not count. A readiness gate does.
+/// Whether the pods have a readiness probe or a readiness gate. The probe of a sidecar without access to the data does
+/// not count.
 fn has_readiness_probe(set: &StatefulSet) -> bool {
     let Some(pod) = set.spec.as_ref().and_then(|it| it.template.spec.as_ref()) else {
         return false;

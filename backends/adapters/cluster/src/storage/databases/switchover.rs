@@ -16,7 +16,7 @@ use serde_json::json;
 /// An annotation on the claim of a StatefulSet's primary: the UID of the pod that Quorate has deleted, and the time.
 const HANDED_OVER: &str = "quorate.dev/handed-over";
 /// If a replica is the primary again within this time after its pod was deleted, the handover has failed.
-const RETURN_TIME: SignedDuration = SignedDuration::from_mins(10);
+const FAILBACK_WINDOW: SignedDuration = SignedDuration::from_mins(10);
 
 impl Databases<'_> {
     /// Starts the required switchovers. `is_in_manifest` returns whether a machine's pool is still in the manifest.
@@ -111,7 +111,7 @@ async fn hand_over(
                     deleted_uid != uid
                         && at
                             .parse()
-                            .is_ok_and(|at| now.duration_since(at) < RETURN_TIME)
+                            .is_ok_and(|at| now.duration_since(at) < FAILBACK_WINDOW)
                 });
         if has_returned {
             let name = pod.name_any();

@@ -182,7 +182,8 @@ impl<'a> Database<'a> {
         })
     }
 
-    /// Adds what remains of a replica being retired. `is_recorded`: a cordoned node or retained volume has its marker.
+    /// Adds what remains of a replica being retired. `is_recorded` is true if the marker is on a cordoned node or on a
+    /// retained volume.
     fn add_retiring(
         &mut self,
         marker: &Retirement,

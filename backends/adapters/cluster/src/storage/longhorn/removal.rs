@@ -28,7 +28,7 @@ impl Longhorn {
         patch_node(requests, node, fields).await
     }
 
-    /// Undoes [`Self::evacuate`]. An eviction that somebody else requested continues.
+    /// Undoes [`Self::evacuate`]. An eviction that Quorate did not request continues.
     pub(in crate::storage) async fn end_evacuation(
         &self,
         requests: &ApiRequests,

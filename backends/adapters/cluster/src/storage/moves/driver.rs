@@ -20,9 +20,9 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// The time after which a call starts no further action, because the call times out after 60 s.
-const CALL_TIME: Duration = Duration::from_secs(30);
-const REQUEST_TIME: Duration = Duration::from_secs(50);
-const POLL: Duration = Duration::from_millis(250);
+const LAST_ACTION_START: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A container without a readiness probe is Ready until it crashes, so pods have to stay Ready for this long.
 const MIN_READY: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 10 });
 /// After this many failed final copies, this process no longer stops the pods of a volume group.
@@ -35,7 +35,7 @@ struct MoveDriver<'a, R> {
     record: MoveRecord,
     /// The result of the copy in the current phase, once it has finished.
     copy_result: Option<Result<(), String>>,
-    /// The pods no longer fit on the target, or the group has changed.
+    /// Whether the pods no longer fit on the target, or the group has changed.
     is_outdated: bool,
     /// Why the final copy failed in this call.
     failure: Option<String>,
@@ -55,8 +55,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         volume: &str,
     ) -> CallResult {
         let (requests, deadline) = (
-            ApiRequests::new(client, REQUEST_TIME),
-            Instant::now() + CALL_TIME,
+            ApiRequests::new(client, REQUEST_TIMEOUT),
+            Instant::now() + LAST_ACTION_START,
         );
         let (machine, candidates) = (
             call.target.machine(),
@@ -74,7 +74,7 @@ impl<R: JobRunner> ClusterAccess<R> {
                 let record =
                     Box::pin(self.prepare_move(survey, &candidates, &call.addresses)).await?;
                 record
-                    .store(&ApiRequests::new(client, REQUEST_TIME))
+                    .store(&ApiRequests::new(client, REQUEST_TIMEOUT))
                     .await?;
                 record
             }
@@ -92,7 +92,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         while Instant::now() < deadline || driver.must_continue() {
             if let Some(reply) =
-                Box::pin(driver.step(&ApiRequests::new(client, REQUEST_TIME), call.verb)).await?
+                Box::pin(driver.step(&ApiRequests::new(client, REQUEST_TIMEOUT), call.verb)).await?
             {
                 return Ok(reply);
             }
@@ -102,7 +102,8 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 impl<R: JobRunner> MoveDriver<'_, R> {
-    /// Whether to go on after the deadline: the next call would have to repeat work, or pods are about to restart.
+    /// Whether to continue after the deadline, because the next call would have to repeat work, or pods are about to
+    /// restart.
     fn must_continue(&self) -> bool {
         self.copy_result.is_some() || self.failure.is_some() || self.ready_since.is_some()
     }
@@ -158,7 +159,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
                 if since.elapsed() >= MIN_READY {
                     return self.finish(requests).await.map(Some);
                 }
-                sleep(POLL * 2).await;
+                sleep(POLL_INTERVAL * 2).await;
             }
             MoveAction::Wait(why) => return Err(move_error(&self.record, ErrorClass::Busy, &why)),
             MoveAction::Fail(why) => {
@@ -185,7 +186,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
         self.record.store(requests).await
     }
 
-    /// The first copy can take hours, so this checks again that the pods can run on the target.
+    /// Checks again that the pods can run on the target, because the first copy can take hours.
     async fn recheck_group(&mut self, requests: &ApiRequests) -> Result<bool, ApiError> {
         let group = self.record.view();
         let failures = self
@@ -232,7 +233,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             if is_bound {
                 return Ok(());
             }
-            sleep(POLL / 2).await;
+            sleep(POLL_INTERVAL / 2).await;
         }
         Err(move_error(
             &self.record,
@@ -288,7 +289,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
                 evict(&requests.client, pod, "policy/v1", false).await?;
             }
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
         Ok(())
     }
 

@@ -158,7 +158,8 @@ async fn eviction_obstacle(
     None
 }
 
-/// A PodDisruptionBudget can refuse the eviction of a pod that is not Ready, which would block moving back forever.
+/// Whether a pod is deleted instead of evicted. A PodDisruptionBudget can refuse the eviction of a pod that is not
+/// Ready, which would block a move back to the source forever.
 pub(super) fn is_exempt_from_budgets(record: &MoveRecord, pod: &Pod) -> bool {
     record.state.is_return && !crate::api::is_ready(pod)
 }

@@ -70,7 +70,8 @@ impl MoveResponses {
     }
 }
 
-/// The volumes of a move, for the data guard. Uses the record: PersistentVolumes may be missing and name only one node.
+/// The volumes of a move, for the data guard. Uses the record, because a PersistentVolume may be missing during the
+/// move, and names only one of the two nodes.
 fn protected_volumes(record: &MoveRecord, lookup: &NodeLookup<'_>) -> Vec<VolumeView> {
     let target = record.state.protects_target().then_some(&record.target);
     let mut views = Vec::new();

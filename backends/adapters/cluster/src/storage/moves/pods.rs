@@ -49,25 +49,30 @@ pub(super) fn reason_not_to_evict(pod: &Pod, claims: &BTreeSet<String>) -> Optio
     Some(format!("the pod {} {why}", pod.name_any()))
 }
 
-/// Returns the pods with the same controller as `pod`, except the group's `own` pods.
-fn siblings<'a>(pod: &Pod, own: &[&Pod], all: &'a [Pod]) -> impl Iterator<Item = &'a Pod> {
+/// Returns the pods with the same controller as `pod`, except `group_pods`.
+fn siblings<'a>(pod: &Pod, group_pods: &[&Pod], all: &'a [Pod]) -> impl Iterator<Item = &'a Pod> {
     let owner = controller(pod);
-    let is_own = |other: &Pod| own.iter().any(|it| it.metadata.name == other.metadata.name);
+    let is_own = |other: &Pod| {
+        group_pods
+            .iter()
+            .any(|it| it.metadata.name == other.metadata.name)
+    };
     all.iter().filter(move |it| {
         owner.is_some() && controller(it) == owner && !is_finished(it) && !is_own(it)
     })
 }
 
-/// Whether stopping the `own` pods would leave a workload without any pod.
-pub(super) fn stops_workload(own: &[&Pod], all: &[Pod]) -> bool {
-    own.iter()
-        .any(|pod| siblings(pod, own, all).next().is_none())
+/// Whether stopping `group_pods` would leave a workload without any pod.
+pub(super) fn stops_workload(group_pods: &[&Pod], all: &[Pod]) -> bool {
+    group_pods
+        .iter()
+        .any(|pod| siblings(pod, group_pods, all).next().is_none())
 }
 
 /// Returns a sibling pod that is not Ready. Without a PodDisruptionBudget, stopping a second pod could lose the quorum.
-pub(super) fn unready_sibling<'a>(own: &[&Pod], all: &'a [Pod]) -> Option<&'a Pod> {
-    let serving = own.iter().filter(|pod| is_ready(pod));
-    let mut others = serving.flat_map(|pod| siblings(pod, own, all));
+pub(super) fn unready_sibling<'a>(group_pods: &[&Pod], all: &'a [Pod]) -> Option<&'a Pod> {
+    let serving = group_pods.iter().filter(|pod| is_ready(pod));
+    let mut others = serving.flat_map(|pod| siblings(pod, group_pods, all));
     others.find(|it| !is_ready(it) || is_terminating(it))
 }
 
@@ -95,8 +100,11 @@ pub(super) async fn why_not_ready(
     controllers: &[OwnerReference],
     all: &[Pod],
 ) -> Result<Option<String>, ApiError> {
-    let own = pods_using(all, claims);
-    if let Some(pod) = own.iter().find(|it| !is_ready(it) || is_terminating(it)) {
+    let group_pods = pods_using(all, claims);
+    if let Some(pod) = group_pods
+        .iter()
+        .find(|it| !is_ready(it) || is_terminating(it))
+    {
         return Ok(
             problem(pod).or_else(|| Some(format!("the pod {} is terminating", pod.name_any())))
         );
@@ -106,7 +114,7 @@ pub(super) async fn why_not_ready(
             controller(pod).is_some_and(|it| (&it.kind, &it.name) == (&owner.kind, &owner.name))
                 && !is_finished(pod)
         };
-        if own.iter().any(|pod| is_owned(pod)) {
+        if group_pods.iter().any(|pod| is_owned(pod)) {
             continue;
         }
         let count = all.iter().filter(|pod| is_owned(pod)).count() as u64;

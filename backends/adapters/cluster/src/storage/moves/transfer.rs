@@ -96,7 +96,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// The source node stores this name, and starts a new copy if it differs. So it must not change between releases.
+/// The name of a phase. The source node stores the name and starts a new copy if it differs, so the names must not
+/// change between releases.
 fn phase_name(phase: MovePhase) -> &'static str {
     match phase {
         MovePhase::Copying => "Copying",
