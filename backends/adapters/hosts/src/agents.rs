@@ -1,7 +1,8 @@
 //! Installs the failover agent, and observes and updates the binaries of the failover agent and the mesh agent.
 //!
-//! An update of the failover agent succeeds if it listens and then runs for four seconds. An update of the mesh agent
-//! succeeds if it starts on a test interface, and at least half of the peers that responded before still respond.
+//! An update of the failover agent succeeds if the new agent listens and then runs for four seconds. An update of the
+//! mesh agent succeeds if the new agent starts on a test interface, and at least half of the peers that responded
+//! before still respond.
 
 use crate::machine::RemoteMachine;
 use crate::programs::{NodePrograms, ProgramRole};
@@ -21,7 +22,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         &self.programs
     }
 
-    /// Sets whether agent versions are observed, and so updated. A standby disables this: its binaries may be outdated.
+    /// Sets whether the adapter reports agent versions, so that outdated agents get updated. A standby disables this,
+    /// because its own binaries may be outdated.
     #[must_use]
     pub fn with_agent_updates(mut self, updates_agents: bool) -> Self {
         self.updates_agents = updates_agents;
@@ -110,7 +112,7 @@ impl<R: JobRunner> MachineAdapter<R> {
 
     /// Tells a machine's failover agent which machines traffic should avoid, and keeps its other settings. Returns
     /// false if the machine is not a witness, or if its agent must be replaced first (plans do that one witness at a
-    /// time). If a later plan has different settings, it detects the difference and corrects it.
+    /// time). A later plan with different settings detects the drift and corrects it.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -136,13 +138,15 @@ impl<R: JobRunner> MachineAdapter<R> {
     }
 }
 
+/// Adds the failover agent's settings and port to the arguments of a job.
 fn with_settings<'a>(job: MachineJob<'a>, spec: &ResourceSpec) -> MachineJob<'a> {
     let settings = serde_json::to_string(spec).expect("a spec is plain data");
     job.with("Q_SETTINGS", settings)
         .with("Q_PORT", FAILOVER_PORT.to_string())
 }
 
-/// Returns the stored settings with the avoided machines replaced, or `None` if they are not a witness's.
+/// Returns the stored settings with the avoided machines replaced, or `None` if the settings are unreadable or do not
+/// belong to a witness.
 fn with_avoided(settings: &str, avoided: &[Ipv4Addr]) -> Option<ResourceSpec> {
     let mut spec = serde_json::from_str(settings).ok()?;
     match &mut spec {

@@ -22,7 +22,7 @@ pub(crate) fn parse_cas(
     let read_ca = |name: &str| {
         let lines = probe.lines();
         let mut cas = lines.filter_map(|line| line.strip_prefix("authority ")?.split_once(' '));
-        let (_, text) = cas.find(|(cas, _)| *cas == name)?;
+        let (_, text) = cas.find(|(ca_name, _)| *ca_name == name)?;
         CertificateFields::read(&decode_certificate(text)?)
     };
     let report = |fields: CertificateFields| {

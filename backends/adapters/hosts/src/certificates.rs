@@ -8,8 +8,9 @@ use base64::engine::general_purpose::STANDARD;
 use quorate_model::call::{CertificateAge, CertificateReport};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// A limit on the input. kubeadm creates eleven certificates, of less than 2 kB each.
+/// The maximum number of certificates that are parsed. kubeadm creates eleven certificates, of less than 2 kB each.
 const MAX_CERTIFICATES: usize = 32;
+/// The maximum length of one encoded certificate.
 const MAX_BYTES: usize = 32 << 10;
 
 /// Returns one combined report for all certificates, or `None` if there are no certificates.
@@ -49,7 +50,8 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
     Some(CertificateReport { age, ..report })
 }
 
-/// Returns the age of the kubelet's serving certificate, if it requests one. Missing or damaged counts as expired.
+/// Returns the age of the kubelet's serving certificate, if the kubelet requests one. A missing or damaged certificate
+/// counts as expired.
 pub(crate) fn kubelet_age(probe: &str, now: SystemTime) -> Option<CertificateAge> {
     let text = probe
         .lines()

@@ -19,8 +19,10 @@ use ssh_key::{Algorithm, LineEnding, PrivateKey};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const POLL: Duration = Duration::from_millis(100);
+/// How often a delivery checks whether the machine that it waits for is free.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The delivery of one program during one call.
 struct Delivery<'a> {
     program: &'a NodeProgram,
     title: &'static str,
@@ -78,6 +80,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(output)
     }
 
+    /// Copies or uploads the program to `remote`. Returns a progress report as an error after `delivery.report_at`.
     async fn deliver(
         &self,
         remote: &RemoteMachine<'_, R>,
@@ -88,7 +91,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         loop {
             match sources.next_action(remote, path) {
                 DeliveryAction::Done => return Ok(()),
-                DeliveryAction::Wait => sleep(POLL).await,
+                DeliveryAction::Wait => sleep(POLL_INTERVAL).await,
                 DeliveryAction::UploadTo(target) => {
                     self.upload_program(remote, &target, delivery).await?
                 }
@@ -114,7 +117,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// Uploads the program to `target`, which is another machine if an upload to that machine is unfinished.
+    /// Uploads the program to `target`, which is `remote` itself, or another machine whose interrupted upload is
+    /// resumed.
     async fn upload_program(
         &self,
         remote: &RemoteMachine<'_, R>,

@@ -20,8 +20,8 @@ const POD_INTERFACES: [&str; 9] = [
     "cilium_*",
 ];
 
-/// Renders the chains for a machine whose mesh uses this port, or nothing if no traffic is to be dropped. All machines
-/// have the same accept rules, and differ in the drop rules that follow.
+/// Renders the chains for a machine whose mesh uses this port, or an empty string if no traffic is to be dropped. All
+/// machines have the same accept rules, and differ in the drop rules that follow.
 ///
 /// Packets are filtered before NAT, because a Service's port on a node leads to a pod that may be on another machine.
 /// `set_access.sh` moves the `fib` rule if the provider has no firewall.
@@ -120,7 +120,7 @@ fn drop_rules(filter: &HostFirewall) -> Option<Vec<String>> {
     (!rules.is_empty()).then_some(rules)
 }
 
-/// Returns the rule that opens ports to the CIDR blocks in `sources`, or to everyone if there are none.
+/// Returns the rule that opens ports to the CIDR blocks in `sources`, or to all sources if `sources` is empty.
 fn accept_rule(protocol: Protocol, ports: &str, sources: &[impl ToString]) -> String {
     let protocol = protocol.name();
     let blocks: Vec<_> = sources.iter().map(ToString::to_string).collect();

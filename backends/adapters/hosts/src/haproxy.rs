@@ -34,8 +34,8 @@ const DOWN_INTERVAL: Span = Span::from_secs(1);
 /// The readiness endpoint of an API server. The server uses only the etcd member on its own machine: if that member is
 /// down, the server accepts connections, but all requests fail.
 ///
-/// Each check costs a TLS handshake and a linearizable read from etcd. So only the server's own node checks, and
-/// publishes the result over plain HTTP.
+/// Each check costs a TLS handshake and a linearizable read from etcd. So only the API server's own node runs the
+/// check, and publishes the result over plain HTTP.
 pub const READYZ_PATH: &str = "/readyz";
 
 /// The TCP port in the mesh at which a control plane node publishes the readiness of its API server.
@@ -75,6 +75,7 @@ pub(crate) fn services(ports: &[(ForwardedPort, ServiceOptions)]) -> String {
     text
 }
 
+/// Appends the frontend and the backends of one forwarded port.
 fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOptions) {
     let (name, port) = (backend_name(forward), forward.port);
     // One socket per address family: a dual-stack socket would show IPv4 clients with IPv6 addresses, also in the PROXY
@@ -207,8 +208,8 @@ defaults
     )
 }
 
-/// The checks of a backend. Servers of workloads only have to accept connections, because their
-/// protocol is not known, and they keep their open connections.
+/// Appends the health checks of a backend. Workload servers only have to accept connections, because their protocol is
+/// not known. A failed check does not close their open connections.
 fn backend_checks(
     text: &mut String,
     check: &BackendCheck,
@@ -248,7 +249,7 @@ fn backend_checks(
         ms(interval.max(DOWN_INTERVAL)),
     );
     let send_proxy = if proxy_protocol { " send-proxy-v2" } else { "" };
-    // A machine that acknowledges nothing for 10 s is dead.
+    // `tcp-ut` closes a connection whose data is not acknowledged within 10 s, because the machine is down.
     add_line(format!(
         "default-server check {timing} tcp-ut 10s{options}{send_proxy}"
     ));

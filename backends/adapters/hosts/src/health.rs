@@ -52,7 +52,7 @@ pub struct LinkHealth {
 }
 
 impl LinkHealth {
-    /// A peer about which nothing is known.
+    /// Returns the state of a peer that has no measurements.
     #[must_use]
     pub fn unmeasured(machine: ResourceId) -> Self {
         Self {
@@ -142,6 +142,7 @@ fn parse_backend(line: &str) -> Option<(String, u32)> {
     Some((name.to_owned(), healthy.parse().ok()?))
 }
 
+/// Parses the measurements of one peer from the job's output. `peers` is used to look up its relay node.
 fn peer_health(peer: &MeshPeer, peers: &[&MeshPeer], output: &str) -> LinkHealth {
     let facts = |name| {
         output

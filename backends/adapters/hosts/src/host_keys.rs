@@ -93,8 +93,8 @@ impl AcceptedKeys {
     }
 }
 
-/// The name of a machine in the `known_hosts` file. It is not an address, because a machine keeps its key when its
-/// address changes.
+/// The name of a machine in the `known_hosts` file. The name is not the machine's address, because a machine keeps its
+/// key when its address changes.
 pub(crate) fn host_key_alias(machine: &ResourceId) -> String {
     machine.as_str().replace('/', "_")
 }

@@ -34,7 +34,8 @@ impl HostSettingsSource {
         pools.find(|pool| pool.name == machine.pool())
     }
 
-    /// Returns the jobs that apply these settings to a machine on trial: it rolls them back unless they are confirmed.
+    /// Returns the jobs that apply these settings to a machine on trial: the machine rolls them back unless Quorate
+    /// confirms them.
     ///
     /// # Errors
     /// `Invalid`: a local file or a login cannot be read, or the manifest has other settings.
@@ -92,7 +93,8 @@ impl HostSettingsSource {
         NodeSettings::parse(lines)
     }
 
-    /// A file whose local source cannot be read counts as unchanged; [`unreadable_sources`] reports it.
+    /// Returns whether the machine's copy of a file differs from the desired content. A file whose local source cannot
+    /// be read counts as unchanged; [`unreadable_sources`] reports it.
     fn differs(&self, file: &ManagedFile<'_>, probe: &str) -> bool {
         (self.compares_local_files || file.is_inline())
             && file.content().is_ok_and(|content| {

@@ -22,6 +22,7 @@ use std::time::Duration;
 const RESET_LIMIT: Duration = Duration::from_secs(180);
 
 impl<R: JobRunner> MachineAdapter<R> {
+    /// Creates or updates the resource of a call on the machine.
     pub(crate) async fn install(&self, call: &Call, remote: &RemoteMachine<'_, R>) -> CallResult {
         if call.target.is_agents() {
             return self.update_agents(call, remote).await;
@@ -149,6 +150,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         kubernetes::prepare(remote, &self.release, &node, fingerprint).await
     }
 
+    /// Removes the resource of a call from the machine.
     pub(crate) async fn remove(&self, call: &Call, remote: &RemoteMachine<'_, R>) -> CallResult {
         let job = match call.kind {
             Kind::Host => {

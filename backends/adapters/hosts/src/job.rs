@@ -155,7 +155,7 @@ pub trait JobRunner: Send + Sync {
     /// Opens a tunnel to an address that the machine can reach.
     ///
     /// # Errors
-    /// If the machine cannot be reached. A closed port at the other end shows only on first use.
+    /// If the machine cannot be reached. A closed remote port causes an error only when the tunnel is first used.
     fn tunnel(
         &self,
         machine: &ResourceId,

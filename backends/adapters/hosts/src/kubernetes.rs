@@ -23,6 +23,7 @@ pub(crate) struct ReleaseSettings {
     pub(crate) registry: String,
 }
 
+/// What one machine needs in order to become a node.
 pub(crate) struct NodeRequirements<'a> {
     pub(crate) version: &'a str,
     pub(crate) control_plane: bool,
@@ -35,7 +36,7 @@ pub(crate) struct NodeRequirements<'a> {
     pub(crate) egress: &'a Egress,
 }
 
-/// Prepares a machine, and uploads packages if it requests them.
+/// Prepares a machine, and uploads the Kubernetes packages if the machine requests them.
 pub(crate) async fn prepare<R: JobRunner>(
     remote: &RemoteMachine<'_, R>,
     release: &ReleaseSettings,

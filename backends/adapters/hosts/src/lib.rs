@@ -83,7 +83,7 @@ use traffic::known_shares::KnownShares;
 
 /// The time limit of jobs that install packages. It is long enough for a slow mirror.
 const PREPARE_LIMIT: Duration = Duration::from_secs(600);
-/// The time limit of all other jobs. They take a second, but may wait 10 s for the lock of another run.
+/// The default time limit of a job. Most jobs take a second, but may wait 10 s for the lock of another run.
 const LIMIT: Duration = Duration::from_secs(45);
 
 /// Settings of a [`MachineAdapter`].
@@ -164,8 +164,8 @@ impl MachineAdapter {
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Creates an adapter with a custom job runner. The parallelism and the time limits of `settings` are then not
-    /// used.
+    /// Creates an adapter with a custom job runner. The parallelism and the connection timeouts in `settings` are then
+    /// not used.
     pub fn with_runner(runner: R, settings: MachineSettings) -> Self {
         let distro_packages = match &settings.packages {
             Some(Packages::Directory(path)) => packages::PackageTar::distribution(Path::new(path)),
@@ -235,7 +235,7 @@ impl<R: JobRunner> MachineAdapter<R> {
     }
 
     /// Executes a call. The caller may drop the future at any time. The script on the machine then runs to completion,
-    /// and a repeated call waits for it.
+    /// and a repeated call waits for that script.
     ///
     /// # Errors
     /// `Auth`: the login is refused, or the host key has changed. `Busy`: the machine is booting, or another run is
@@ -278,6 +278,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
+    /// Observes what is installed on a machine.
     async fn probe(&self, machine: &ResourceId, remote: &RemoteMachine<'_, R>) -> CallResult {
         let parts = [
             ACCESS,
@@ -375,6 +376,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         self.runner.tunnel(machine, &remote.destination, to).await
     }
 
+    /// Resolves a machine's SSH destination, and returns a handle for running jobs on the machine.
     fn machine(
         &self,
         machine: &ResourceId,

@@ -19,8 +19,8 @@ pub(crate) struct LinkPeer {
 /// Peers by public key.
 pub(crate) type LinkPeers = BTreeMap<String, LinkPeer>;
 
-/// Renders the list. The first line has the fingerprint of the spec, and a digest of the other lines, which reveals
-/// manual changes.
+/// Renders the peer list. The first line has the fingerprint of the spec, and a digest of the other lines, which
+/// reveals manual changes.
 pub(crate) fn write_links(tunnels: &[MeshTunnel], keepalive_s: u16, fingerprint: u64) -> String {
     let mut body = String::new();
     for tunnel in tunnels {
@@ -72,8 +72,8 @@ pub(crate) struct ActivePeer {
     pub(crate) sent_bytes: u64,
 }
 
-/// Reads a line: key, preshared key, endpoint, addresses, last handshake, bytes received, bytes
-/// sent, keepalive.
+/// Parses a peer's line in the output of `wg show quorate0 dump`: key, preshared key, endpoint, addresses, last
+/// handshake, bytes received, bytes sent, keepalive.
 pub(crate) fn parse_active_peer(line: &str) -> Option<ActivePeer> {
     let words: Vec<_> = line.split('\t').collect();
     let [

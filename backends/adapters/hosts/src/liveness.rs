@@ -24,7 +24,7 @@ pub(crate) async fn handshakes<R: JobRunner>(remote: &RemoteMachine<'_, R>) -> C
     )))
 }
 
-/// Computes handshake ages by the clock of the machine that printed `output`. Omits peers without a handshake.
+/// Computes handshake ages with the clock of the machine that printed `output`. Omits peers without a handshake.
 pub(crate) fn handshake_ages(output: &str) -> Vec<(MeshKey, Span)> {
     let facts = |name| output.lines().filter_map(move |it| it.strip_prefix(name));
     let now: Option<u64> = facts("now ").next().and_then(|now| now.parse().ok());

@@ -34,6 +34,7 @@ impl LocalFile {
         run_blocking(&name, move || Self::read(File::open(path)?)).await
     }
 
+    /// Copies at most `max_bytes` from `offset` into a temporary file.
     pub(crate) async fn chunk(
         &self,
         offset: u64,

@@ -12,7 +12,8 @@ pub(crate) struct RemoteMachine<'a, R> {
     pub(crate) destination: SshDestination,
     /// The expected content of the machine's owner marker: the cluster's name and UID, and the machine's ID.
     pub(crate) owner: String,
-    /// The run and plan that jobs record on the machine, by which an outdated copy of the state is detected.
+    /// The run and plan that jobs record on the machine. Quorate uses this record to detect an outdated copy of the
+    /// state.
     pub(crate) serial: Option<StateSerial>,
     pub(crate) distro_packages: Option<&'a PackageTar>,
     /// The notes for the user that the jobs have printed so far.

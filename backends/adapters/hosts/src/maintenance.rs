@@ -1,4 +1,4 @@
-//! Security updates and the reboot of one machine. A procedure of `quorate-node` decides when.
+//! Installs security updates on one machine, and reboots it. A procedure in `quorate-node` decides when to do so.
 
 use crate::scripts::{MAINTAIN, PACKAGES, UPDATES};
 use crate::{JobRunner, LIMIT, MachineAdapter, MachineJob, PREPARE_LIMIT};

@@ -13,7 +13,7 @@ use std::path::Path;
 const REPOSITORY: &str = "https://pkgs.k8s.io/core:/stable:";
 /// The fingerprint of the repository's signing key. The key comes from the same server as the packages, so without this
 /// fingerprint a signature would prove no more than TLS does.
-const FINGERPRINT: &str = "DE15B14486CD377B9E876E1A234654DA9A296436";
+const KEY_FINGERPRINT: &str = "DE15B14486CD377B9E876E1A234654DA9A296436";
 
 /// The archives that a node needs in addition to the release binaries. Each row has the directory for the files, the
 /// architecture, the SHA-256, and the path at GitHub. Kubespray records the same checksums.
@@ -76,7 +76,7 @@ pub(crate) enum PackageSource {
         /// Used while the repository's key is expired. `None` if the manifest names the repository.
         fallback: Option<Binaries>,
     },
-    /// Plain programs with checksums.
+    /// Release binaries with checksums.
     Binaries(Binaries),
     /// A tar archive.
     Archive(PackageArchive),
@@ -156,7 +156,7 @@ impl PackageSource {
             Self::Archive(archive) => archive.sha256().unwrap_or_default().to_owned(),
             Self::Repository { repository, .. } => {
                 let fingerprint = repository.fingerprint.as_deref();
-                fingerprint.unwrap_or(FINGERPRINT).to_ascii_uppercase()
+                fingerprint.unwrap_or(KEY_FINGERPRINT).to_ascii_uppercase()
             }
             Self::Binaries(_) | Self::Directory { .. } | Self::Preinstalled(_) => String::new(),
         }

@@ -2,8 +2,8 @@
 //! them.
 //!
 //! An archive is built once, when the first machine requests it. Machines compare its digest to find out whether they
-//! have it. The digest covers the uncompressed tar, so it does not depend on the compressor. This module does not know
-//! how an archive gets onto a machine.
+//! already have the archive. The digest covers the uncompressed tar, so it does not depend on the compressor. This
+//! module does not know how an archive gets onto a machine.
 
 pub(crate) mod files;
 

@@ -17,6 +17,7 @@ use quorate_model::mesh::MeshKey;
 use quorate_model::resource::{HostFirewall, Kind, ResourceSpec};
 use std::time::Duration;
 
+/// Returns the job that sets up the mesh peer, the packet filter and the authorized keys.
 fn peer_job(
     spec: &ResourceSpec,
     fingerprint: u64,

@@ -1,6 +1,6 @@
 //! Interprets the output of `scripts/probe.sh`: which resources are installed on a machine.
 //!
-//! A resource that does not work as it was installed has the fingerprint 0.
+//! A resource that has drifted or is not running is reported with the fingerprint 0.
 
 use crate::links::{self, ActivePeer};
 use crate::routes::{MeshRoutes, parse_relay};
@@ -8,7 +8,7 @@ use quorate_model::call::{MachineReport, StateSerial};
 use quorate_model::resource::{Kind, NodeSettings};
 use std::collections::BTreeMap;
 
-/// Limits above anything that a manifest produces. Further settings and longer lines are not from Quorate.
+/// Limits on the number and length of settings. No manifest reaches them, so excess settings are not from Quorate.
 const MAX_SETTINGS: usize = 1_000;
 const MAX_SETTING_BYTES: usize = 1_000;
 

@@ -105,7 +105,7 @@ impl From<MissingProgram> for ApiError {
 
 /// A program that can be installed on machines.
 pub struct NodeProgram {
-    /// `None` for a script or an unrecognized architecture. Every machine then tries the program.
+    /// `None` for a script or an unrecognized architecture. Such a program is used for machines of any architecture.
     architecture: Option<Architecture>,
     is_agent_only: bool,
     content: Arc<ProgramContent>,
@@ -241,7 +241,7 @@ impl NodePrograms {
         self.get(ProgramRole::Standby, &architecture.to_string())
     }
 
-    /// `uname` is the output of `uname -m` on the machine.
+    /// Returns the preferred program for a role. `uname` is the output of `uname -m` on the machine.
     pub(crate) fn get(
         &self,
         role: ProgramRole,

@@ -1,11 +1,10 @@
 //! Replaces the mesh key of a node while the mesh is in use. This file decides the next step. It is
 //! a pure state machine, without scripts, clock and connections.
 //!
-//! The node creates a new key. Its peers add it beside the old one. The node switches to the new
-//! key and starts a dead man's switch, which restores the old key unless the new one is confirmed.
-//! The peers move the node's addresses to the new key. When all of them have seen a handshake, the
-//! node confirms the new key and deletes the old one. Any earlier failure leads back to the old
-//! key. Unreachable peers are skipped.
+//! The node creates a new key. Its peers add it beside the old one. The node switches to the new key and starts a dead
+//! man's switch, which restores the old key unless the new one is confirmed. The peers move the node's addresses to the
+//! new key. When all of them have seen a handshake, the node confirms the new key and deletes the old one. Any failure
+//! before the confirmation reverts the node to the old key. Unreachable peers are skipped.
 
 mod drive;
 mod phases;
@@ -60,7 +59,7 @@ enum RotationPhase {
 enum KeyChange {
     /// From the old key to the new one.
     Switch,
-    /// The new key stays.
+    /// The node keeps the new key permanently.
     Confirm,
 }
 

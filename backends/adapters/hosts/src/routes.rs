@@ -11,8 +11,8 @@ pub type Relays = BTreeMap<Ipv4Addr, Ipv4Addr>;
 /// WireGuard's allowed addresses, by public key.
 pub type AllowedAddresses = BTreeMap<String, BTreeSet<String>>;
 
-/// Returns a second address of a machine, in a reserved range (RFC 1112). It stays on the direct tunnel while traffic
-/// is relayed, so that pings show when the tunnel works again.
+/// Returns a second address of a machine, in a reserved range (RFC 1112). This address stays on the direct tunnel while
+/// traffic is relayed, so that pings show when the tunnel works again.
 #[must_use]
 pub fn tunnel_address(machine: Ipv4Addr) -> Ipv4Addr {
     let [_, b, c, d] = machine.octets();

@@ -108,7 +108,7 @@ impl SshRunner {
         }
     }
 
-    /// Reaches private machines on the routes that `destinations` gives.
+    /// Makes the runner reach private machines over the routes that `destinations` provides.
     #[must_use]
     pub fn with_routes(mut self, destinations: Arc<dyn SshDestinations>) -> Self {
         self.destinations = Some(destinations);

@@ -16,7 +16,8 @@ use std::io::{self, Write as _};
 use std::path::Path;
 use tokio::time::Instant;
 
-/// Enough for credentials and the files that a manifest names, but too small for a person's home directory.
+/// The size limit of a standby's home directory. It is enough for credentials and the files that a manifest names, but
+/// too small for a person's home directory.
 const MAX_HOME_BYTES: u64 = 16 << 20;
 
 /// The directory with snapshots. It is not copied, because a standby creates its own.
@@ -95,10 +96,10 @@ fn append(tar: &mut tar::Builder<Vec<u8>>, dir: &Path, name: &Path) -> io::Resul
             {
                 return Err(io::Error::other(format!("{} {opaque}", path.display())));
             }
-            let mut head = tar::Header::new_gnu();
-            head.set_size(bytes.len() as u64);
-            head.set_mode(0o600);
-            tar.append_data(&mut head, name, &bytes[..])?;
+            let mut header = tar::Header::new_gnu();
+            header.set_size(bytes.len() as u64);
+            header.set_mode(0o600);
+            tar.append_data(&mut header, name, &bytes[..])?;
         }
     }
     Ok(())
@@ -112,8 +113,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         self
     }
 
-    /// Returns the setup for a new or an installed standby. An installed one keeps its home directory if this computer
-    /// does not have that directory, so that the person on call does not need the credentials in it.
+    /// Returns the setup for a new or an installed standby. An installed standby keeps its home directory if this
+    /// computer does not have that directory, so that the person on call does not need the credentials in it.
     ///
     /// # Errors
     /// `Invalid`: the state is not in a bucket, or the home directory cannot be read.

@@ -1,6 +1,6 @@
 //! Sets and reads a load balancer's *share*: the part of its traffic that goes to the new cluster during a migration.
 //!
-//! Each call is one job that does not wait for an installation on the machine.
+//! Each call is one job, which does not wait for an installation that is running on the machine.
 
 pub(crate) mod known_shares;
 

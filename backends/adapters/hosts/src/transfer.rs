@@ -1,4 +1,5 @@
-//! Uploads a file to a machine. An upload is verified by checksum, resumes, and fails only if it makes no progress.
+//! Uploads a file to a machine. An upload is verified by checksum, resumes after an interruption, and retries transient
+//! errors as long as it makes progress.
 //!
 //! Each chunk is a job of a few seconds, so other jobs and tunnels on the same connection never wait long. The machine
 //! keeps the partial file, so this process keeps no state.
@@ -19,7 +20,7 @@ use tokio::time::{Instant, sleep};
 /// After this time, a call reports its progress to the engine, which repeats the call with a new deadline.
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Chunk sizes are powers of two in this range.
+/// The minimum chunk size. Chunk sizes are powers of two from `BLOCK` to `MAX_CHUNK`.
 const BLOCK: u64 = 16 << 10;
 const FIRST_CHUNK: u64 = 512 << 10;
 const MAX_CHUNK: u64 = 32 << 20;
@@ -94,7 +95,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         }
     }
 
-    /// Returns the offset of the next chunk, or None if the file is complete.
+    /// Sends one chunk, and returns the offset of the next chunk, or `None` if the file is complete.
     async fn send_chunk(
         &self,
         job: &MachineJob<'_>,
@@ -129,6 +130,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
     }
 }
 
+/// Adapts the chunk size so that a chunk takes 3 to 8 seconds.
 fn next_length(length: u64, elapsed: Duration) -> u64 {
     match elapsed.as_secs() {
         0..3 => (length * 2).min(MAX_CHUNK),

@@ -1,7 +1,7 @@
 //! Uploads packages to machines that request them.
 //!
-//! A script that needs missing packages prints a request and exits. After the upload it runs again. Does not know what
-//! is in the packages.
+//! A script that needs missing packages prints a request and exits. After the upload, the script runs again. This
+//! module does not know what is in the packages.
 
 use crate::machine::RemoteMachine;
 use crate::packages::PackageTar;

@@ -51,13 +51,14 @@ pub(crate) fn volumes_password(password: &str) -> String {
     format!("{:x}", Sha256::digest(format!("volumes:{password}")))
 }
 
-/// Runs all backups of a node, and prints its report.
+/// Returns the job that runs all backups of a node and prints the node's report.
 #[must_use]
 pub fn back_up_now() -> MachineJob<'static> {
     MachineJob::changing("back up the volumes", &[RESTIC, RUN_NOW], TRANSFER_LIMIT)
 }
 
-/// Connects the kubelet to the API server, or disconnects it so that it starts only static pods.
+/// Returns the job that connects the kubelet to the API server, or disconnects the kubelet so that it starts only
+/// static pods.
 #[must_use]
 pub fn connect_kubelet(is_connected: bool) -> MachineJob<'static> {
     MachineJob::changing("configure the kubelet", &[KUBELET_CONNECTION], crate::LIMIT)
@@ -82,7 +83,7 @@ pub fn find_files(path: &str) -> MachineJob<'static> {
         .with("Q_PATH", path.to_owned())
 }
 
-/// Prints the complete snapshots of a claim in restic's JSON format.
+/// Returns the job that prints the complete snapshots of a claim in restic's JSON format.
 #[must_use]
 pub fn list_snapshots(claim: &str) -> MachineJob<'static> {
     MachineJob::reading(
@@ -94,8 +95,9 @@ pub fn list_snapshots(claim: &str) -> MachineJob<'static> {
     .with("Q_CLAIM", claim.to_owned())
 }
 
-/// Restores a snapshot into a new directory, which appears only in the second job. If the command is interrupted during
-/// the first job, the next restore of that snapshot reuses the download.
+/// Returns the two jobs that restore a snapshot into a new directory: the first downloads the snapshot, and the second
+/// makes the directory appear. If the command is interrupted during the first job, the next restore of that snapshot
+/// reuses the download.
 #[must_use]
 pub fn restore_snapshot(claim: &str, snapshot: &str, path: &str) -> [MachineJob<'static>; 2] {
     ["download", "publish"].map(|action| {

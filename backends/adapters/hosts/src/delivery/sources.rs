@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// After this many failed copies, the program is uploaded directly to the machine.
 const COPY_ATTEMPTS: usize = 3;
 
-/// The programs on all machines, by the paths of their archives.
+/// The programs that each machine has. A program is identified by the path of its archive.
 pub(crate) struct ProgramSources {
     machines: Mutex<BTreeMap<ResourceId, StoredPrograms>>,
     host_keys: Arc<dyn HostKeyStore>,
@@ -19,6 +19,7 @@ pub(crate) struct ProgramSources {
     progress: AtomicU64,
 }
 
+/// The program archives on one machine.
 struct StoredPrograms {
     destination: SshDestination,
     /// The host key that was pinned for this entry. If it differs now, the address may belong to another machine.
@@ -28,6 +29,7 @@ struct StoredPrograms {
     partial: BTreeSet<String>,
     /// The sources from which this machine could not copy.
     failed_sources: Vec<ResourceId>,
+    /// Whether a [`Reservation`] of this machine exists.
     is_reserved: bool,
 }
 
@@ -91,7 +93,7 @@ impl ProgramSources {
     /// Records the archives that `scripts/probe.sh` has listed.
     pub(crate) fn observe<R>(&self, remote: &RemoteMachine<'_, R>, probe: &str) {
         for file in probe.lines().filter_map(|it| it.strip_prefix("archive ")) {
-            // See `scripts/receive.sh`.
+            // `scripts/receive.sh` names a partial upload `PATH.CHECKSUM.part`.
             let upload = file
                 .strip_suffix(".part")
                 .and_then(|it| it.rsplit_once('.'));
@@ -112,6 +114,7 @@ impl ProgramSources {
         self.progress()
     }
 
+    /// Records that a machine has a complete copy of a program.
     pub(super) fn add<R>(&self, remote: &RemoteMachine<'_, R>, path: &str) {
         self.update(remote, |stored| {
             stored.partial.remove(path);
@@ -141,6 +144,7 @@ impl ProgramSources {
         self.progress.load(Relaxed)
     }
 
+    /// Chooses how `remote` gets the program: a copy from another machine if possible, otherwise an upload.
     pub(super) fn next_action<R>(
         &self,
         remote: &RemoteMachine<'_, R>,

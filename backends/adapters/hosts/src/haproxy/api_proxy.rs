@@ -20,8 +20,8 @@ const REMOTE_INTERVAL: Span = Span::from_secs(5);
 /// Time between readiness checks of API servers on other machines. A failed connection does not reveal readiness.
 const REMOTE_READY_INTERVAL: Span = Span::from_secs(1);
 
-/// The health endpoint of the local etcd member, which reports whether it can read. kubeadm's configuration has the
-/// same address.
+/// The health endpoint of the local etcd member, which reports whether the member can serve reads. kubeadm's
+/// configuration has the same address.
 const ETCD_HEALTH: &str = "addr 127.0.0.1 port 2381";
 
 /// Ignores the `NOSPACE` alarm, because with a full database all members can still read and delete.
@@ -79,8 +79,8 @@ pub(crate) fn api_proxy(machine: &ResourceId, port: u16, servers: &[ProxyBackend
 }
 
 /// Adds a backend without connections, in which a control plane node checks its etcd member and then its API server.
-/// Checking only the server is not enough: it waits 2 s for etcd, and meanwhile responds to other checks with its last
-/// result.
+/// Checking only the API server is not enough: the API server waits 2 s for etcd, and meanwhile responds to other
+/// checks with its last result.
 ///
 /// The result only steers new connections, whose clients verify the server themselves, and nothing secret is sent.
 /// Verifying the certificate here as well could lock a cluster out:
@@ -140,6 +140,7 @@ pub(crate) fn hosts_lines(
     lines.collect::<Vec<_>>().join("\n")
 }
 
+/// Orders the API servers: the machine's own server first, then the others, rotated by a hash of the machine's ID.
 fn own_first<'a>(
     machine: &'a ResourceId,
     servers: &'a [ProxyBackend],

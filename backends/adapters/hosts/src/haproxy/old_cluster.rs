@@ -96,6 +96,7 @@ pub(super) fn http_check(text: &mut String, port: u16, old: &OldCluster, proxy_p
     );
 }
 
+/// Appends the health checks and the servers of one of the old cluster's backends.
 fn servers(text: &mut String, check: &BackendCheck, old: &OldCluster, port: u16) {
     let at_least = |time: Duration| Duration(time.0.max(MINIMUM_TIMEOUT));
     let check = BackendCheck {

@@ -15,9 +15,10 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 pub const WEIGHTS_ADDRESS: SocketAddrV4 =
     SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 2), FAILOVER_PORT);
 
+/// The HAProxy condition that the failover agent passes its health check.
 const AGENT_RESPONDS: &str = "{ nbsrv(agent) gt 0 }";
 
-/// Adds the backend that checks the agent, if a port needs it.
+/// Adds the backend that checks the failover agent, if any port depends on the agent.
 pub(super) fn check_agent<'a>(text: &mut String, ports: impl Iterator<Item = &'a ForwardedPort>) {
     let ports = ports.filter(|it| it.steering.follows_agent || it.steering.publishes_rank);
     let Some(servers) = ports.map(|it| it.backends.len()).reduce(|a, b| a + b) else {
@@ -141,6 +142,7 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
     }
 }
 
+/// Appends a server line. If the port follows the failover agent, the agent sets the server's weight.
 fn weighted_server(
     text: &mut String,
     port: &ForwardedPort,

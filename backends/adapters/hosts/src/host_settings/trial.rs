@@ -1,4 +1,4 @@
-//! Applies host settings on trial. The machine rolls them back unless it stays healthy and accepts a new SSH connection.
+//! Applies host settings on trial. A machine rolls them back unless it stays healthy and accepts a new SSH connection.
 
 use crate::LIMIT;
 use crate::job::{JobRunner, MachineJob, standalone_script};
@@ -58,6 +58,7 @@ impl SettingsTrial {
         }
     }
 
+    /// Returns the job that confirms the update. `login_failed` reports that a login has failed since the update.
     pub(super) fn confirmation(&self, login_failed: bool) -> MachineJob<'static> {
         let parts = [
             HOST_SETTINGS,
@@ -73,7 +74,8 @@ impl SettingsTrial {
             )
     }
 
-    /// If logins fail after the update, waits for the rollback, so that the next plan does not see a lost machine.
+    /// Applies the settings, and confirms them over a new connection. If logins fail after the update, waits for the
+    /// rollback, so that the next plan does not see a lost machine.
     pub(crate) async fn run<R: JobRunner>(
         &self,
         remote: &RemoteMachine<'_, R>,
@@ -113,7 +115,7 @@ impl SettingsTrial {
                 }
                 _ => return Err(error),
             }
-            // Retry rarely, because sshd and fail2ban block an address after repeated failures.
+            // Wait long between retries, because sshd and fail2ban block an address after repeated failures.
             sleep(self.timeout / 3).await;
         }
     }

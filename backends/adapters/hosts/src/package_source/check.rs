@@ -1,7 +1,7 @@
 //! Checks that the package source has a release, before any machine is created.
 //!
 //! The requests come from this computer, whose network path to the server differs from that of the machines. So the
-//! check refuses only if the machines would get the same response.
+//! check rejects a release only if the machines would get the same response.
 
 use super::key_expiry::key_expiry;
 use super::{Binaries, PackageSource};
@@ -12,7 +12,7 @@ use reqwest::{Client, StatusCode};
 use std::time::{Duration, SystemTime};
 
 const TIMEOUT: Duration = Duration::from_secs(8);
-/// Larger than a key or the package index of one minor version.
+/// The size limit of a response. It exceeds the size of a signing key or of the package index of one minor version.
 const MAX_BYTES: usize = 4 << 20;
 /// A minor version that exists in the Kubernetes repository. The server responds with 403 both to a blocked client and
 /// for a missing file, so a request for this version tells the cases apart. `kubernetes_release.sh` does the same.
@@ -41,6 +41,7 @@ enum Failure {
 }
 
 impl Failure {
+    /// Converts a failed request to a result. Only a missing release is refused; other failures become notes.
     fn verdict(self, url: &str, version: &str) -> SourceCheck {
         let why = match self {
             Self::NotFound => {
@@ -64,7 +65,7 @@ impl Failure {
     }
 }
 
-/// A URL may have a password, or a signature in its query.
+/// Removes the password and the query, which may contain a signature, from a URL.
 fn without_secrets(url: &str) -> String {
     let Ok(mut url) = reqwest::Url::parse(url) else {
         return "the source in `packages`".to_owned();

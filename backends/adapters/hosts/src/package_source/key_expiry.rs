@@ -4,8 +4,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use quorate_manifest::units::Date;
 
+// Packet tags.
 const SIGNATURE: u8 = 2;
 const PUBLIC_SUBKEY: u8 = 14;
+// Types of signature subpackets.
 const CREATION_TIME: u8 = 2;
 const KEY_LIFETIME: u8 = 9;
 

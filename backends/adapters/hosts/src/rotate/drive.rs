@@ -98,10 +98,10 @@ impl<R: JobRunner> MachineAdapter<R> {
             .collect();
         let mut responses: Vec<Option<Result<RotationResponse, ApiError>>> =
             vec![None; steps.len()];
-        std::future::poll_fn(|waker| {
+        std::future::poll_fn(|task_context| {
             for (job, response) in running.iter_mut().zip(&mut responses) {
                 if response.is_none()
-                    && let std::task::Poll::Ready(ready) = job.as_mut().poll(waker)
+                    && let std::task::Poll::Ready(ready) = job.as_mut().poll(task_context)
                 {
                     *response = Some(ready);
                 }
@@ -126,7 +126,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         new_key: Option<MeshKey>,
         step: &RotationStep,
     ) -> Result<RotationResponse, ApiError> {
-        // The state machine waits for the default timeout of the dead man's switch, so substitute this rotation's.
+        // The state machine waits for the default timeout of the dead man's switch, so substitute this rotation's
+        // timeout.
         let wait = if step.wait == DEAD_MAN_TIMEOUT {
             context.dead_man_timeout
         } else {

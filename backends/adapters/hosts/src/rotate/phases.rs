@@ -86,7 +86,8 @@ impl Rotation {
         self.node_step(RotationAction::QueryKey, wait)
     }
 
-    /// If the node has the new key, the change succeeded. A node that does not respond is queried again.
+    /// Handles the response to a key query. If the node has the new key, the change succeeded. A node that does not
+    /// respond is queried again.
     pub(super) fn on_key_queried(
         &mut self,
         change: KeyChange,

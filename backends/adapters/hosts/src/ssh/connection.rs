@@ -89,6 +89,7 @@ pub(super) struct SshConnection {
 }
 
 impl SshConnection {
+    /// Starts the master process, and waits until it has logged in.
     pub(super) async fn open(
         machine: &ResourceId,
         destination: &SshDestination,
@@ -307,6 +308,7 @@ fn never_started(stderr: &str) -> bool {
     .any(|sign| stderr.contains(sign))
 }
 
+/// Reads a stream to its end, and keeps the first [`MAX_STDOUT_BYTES`].
 async fn read_head(stream: impl AsyncRead + Unpin) -> String {
     let mut bytes = Vec::new();
     let mut limited = stream.take(MAX_STDOUT_BYTES);
@@ -320,6 +322,7 @@ async fn read_head(stream: impl AsyncRead + Unpin) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
+/// Reads a stream to its end, and keeps the last [`STDERR_TAIL`] bytes.
 async fn read_tail(mut stream: impl AsyncRead + Unpin) -> String {
     let (mut bytes, mut chunk) = (Vec::new(), vec![0; STDERR_TAIL]);
     while let Ok(count @ 1..) = stream.read(&mut chunk).await {

@@ -77,7 +77,7 @@ fn one_line(text: &str) -> String {
 }
 
 fn classify_ssh_log(log: &str) -> (ErrorClass, String) {
-    let mentions = |detail: &[&str]| detail.iter().any(|word| log.contains(word));
+    let mentions = |phrases: &[&str]| phrases.iter().any(|it| log.contains(it));
     let detail = without_keys(log);
     if mentions(&LOGIN_REFUSED) {
         let message = format!(
@@ -206,7 +206,7 @@ pub(super) fn job_result(
 }
 
 fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, String) {
-    let mentions = |detail: &[&str]| detail.iter().any(|word| stderr.contains(word));
+    let mentions = |phrases: &[&str]| phrases.iter().any(|it| stderr.contains(it));
     let detail = without_keys(stderr);
     if mentions(&["No space left on device", "Disk quota exceeded"]) {
         return (ErrorClass::Quota, format!("its disk is full: {detail}"));
@@ -223,11 +223,11 @@ fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, 
         return (ErrorClass::Auth, message);
     }
     match code {
-        // sysexits.h: EX_DATAERR, EX_CANTCREAT, EX_TEMPFAIL; the convention of scripts/common.sh.
+        // `scripts/common.sh` uses these codes from sysexits.h: EX_DATAERR, EX_CANTCREAT and EX_TEMPFAIL.
         65 => (ErrorClass::Invalid, detail),
         73 => (ErrorClass::Exists, detail),
         75 | MADE_PROGRESS => (ErrorClass::Busy, detail),
-        // timeout(1) and its SIGKILL: the job has certainly stopped.
+        // The exit codes of timeout(1) and of its SIGKILL. In both cases the job has certainly stopped.
         124 | 137 => {
             let limit = job.limit.as_secs();
             (

@@ -125,7 +125,8 @@ impl SshRunner {
         })
     }
 
-    /// Any host in this computer's network may have the same private address, so only a known host key is accepted.
+    /// Logs in without a jump node. Any host in this computer's network may have the same private address, so only a
+    /// known host key is accepted.
     async fn try_directly(
         &self,
         machine: &ResourceId,

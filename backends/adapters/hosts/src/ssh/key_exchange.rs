@@ -1,7 +1,7 @@
 //! The order of key exchange algorithms for a login that is urgent and carries no secret.
 //!
-//! OpenSSH 9 prefers sntrup761, which protects recorded sessions from future quantum computers. It can cost the
-//! client a third of a second of CPU time for each login, ten times as much as the other algorithms.
+//! OpenSSH 9 prefers sntrup761, which protects recorded sessions from future quantum computers. That algorithm can cost
+//! the client a third of a second of CPU time for each login, ten times as much as the other algorithms.
 
 use std::process::Stdio;
 use tokio::process::Command;

@@ -33,7 +33,8 @@ impl RouteHistory {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records a jump node as failing. Call it before each login, because a login that hangs is cancelled unrecorded.
+    /// Records a jump node as failing. Call this before each login, because a login that hangs is cancelled before its
+    /// failure can be recorded.
     pub(super) fn mark_failing(&self, jump_node: &ResourceId) {
         let mut records = self.records();
         records

@@ -16,14 +16,16 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 use std::time::Duration;
 
-/// How long an installation waits for other load balancers. The load balancer that it replaces may be down.
+/// How long an installation waits for other load balancers. The load balancer that is being replaced may be down.
 const READ_LIMIT: Duration = Duration::from_secs(5);
 
 type RecordedShare = Box<dyn Fn() -> Option<TrafficShare> + Send + Sync>;
 
 #[derive(Default)]
 pub(crate) struct KnownShares {
+    /// Reads the last recorded share.
     recorded: Option<RecordedShare>,
+    /// Whether this process is a long-running service. See [`MachineAdapter::with_shares`].
     is_service: bool,
     observed: Mutex<ObservedShares>,
 }
@@ -62,7 +64,7 @@ impl KnownShares {
             .retain(|id, stored| id != machine || *stored == *destination);
     }
 
-    /// Remembers the share in the output of a probe. If it is outdated, reports the load balancer as drifted.
+    /// Remembers the share in the output of a probe. If that share is outdated, reports the load balancer as drifted.
     pub(crate) fn observe<R>(
         &self,
         remote: &RemoteMachine<'_, R>,
