@@ -1,4 +1,5 @@
-//! Code that all DNS adapters share: reading the record set of a call, and reporting an existing one to the engine.
+//! Code that all DNS adapters share: reading the record set of a call, and reporting an existing record set to the
+//! engine.
 
 use crate::OWNER_PREFIX;
 use crate::name_error::NameError;
@@ -147,6 +148,7 @@ pub(crate) fn desired_any_record_set(
     })
 }
 
+/// Returns the labels to store with a record set: its ownership labels and [`ADDRESSES_LABEL`].
 pub(crate) fn owner_labels(desired: &DesiredRecordSet) -> BTreeMap<String, String> {
     let mut pairs = desired.labels.to_map();
     pairs.insert(

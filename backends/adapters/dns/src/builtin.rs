@@ -1,11 +1,11 @@
 //! Record sets in Quorate's own name servers: a provider that edits their configuration files.
 //!
-//! Each name server reads one file, `zones.json`, in a directory that is local or reached over SSH. Our records in the
-//! file carry labels. Everything else, including other clusters' records, is preserved. The file is replaced as a whole
-//! and under a lock, so name servers and other clusters never read a partial file.
+//! Each name server reads one file, `zones.json`, in a directory that is local or reached over SSH. This cluster's
+//! records in the file carry ownership labels. Everything else, including other clusters' records, is preserved. The
+//! file is replaced as a whole and under a lock, so name servers and other clusters never read a partial file.
 //!
-//! All name servers get the same records. An unreachable server does not delay the others. Once it is back, the next
-//! observation finds the changes that it missed, and the next plan repairs them.
+//! All name servers get the same records. An unreachable server does not delay the others. Once that server is back,
+//! the next observation finds the changes that it missed, and the next plan repairs them.
 //!
 //! This module does not know which program serves the files.
 
@@ -122,7 +122,7 @@ impl Builtin {
         };
         self.servers.run_on_all(write).await?.into_result()?;
         Ok(match written {
-            Some(seen) if call.verb == Verb::Create => Reply::Exists(seen),
+            Some(created) if call.verb == Verb::Create => Reply::Exists(created),
             Some(_) | None => Reply::Done,
         })
     }

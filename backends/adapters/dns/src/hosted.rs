@@ -3,8 +3,8 @@
 //!
 //! Each provider is one file that implements [`HostedZoneApi`] and defines a `HostedAccess`; [`HostedAdapter`] does the
 //! rest. As in [`crate::rfc2136`], the TXT record `_quorate.www.example.com` identifies the owner of `www.example.com`.
-//! No API changes both at once, so the TXT record is created first and deleted last. The records that an interrupted
-//! call leaves behind are thus still recognized as ours, and the next call completes them.
+//! No API changes both record sets atomically, so the TXT record is created first and deleted last. The records that an
+//! interrupted call leaves behind are thus still recognized as ours, and the next call completes them.
 
 mod adapter;
 mod aws;

@@ -1,9 +1,9 @@
 //! Record sets in other name servers, by dynamic updates (RFC 2136) with TSIG (RFC 8945).
 //!
-//! The TXT record `_quorate.www.example.com` identifies the owner of `www.example.com`. One message changes both. The
-//! server applies it atomically, and only if the TXT record has not changed since it was read. The same message updates
-//! `_quorate-index.example.com`, a TXT record set that lists all names, so that the server does not have to allow zone
-//! transfers.
+//! The TXT record `_quorate.www.example.com` identifies the owner of `www.example.com`. One message changes both names.
+//! The server applies the message atomically, and only if the TXT record has not changed since it was read. The same
+//! message updates `_quorate-index.example.com`, a TXT record set that lists all names, so that the server does not
+//! have to allow zone transfers.
 //!
 //! This module does not know which software the server runs, and neither waits nor retries.
 

@@ -12,7 +12,8 @@ use std::net::SocketAddr;
 /// The label of a name server's address record in its own zone.
 const NAME_SERVER_LABEL: &str = "quorate.dev/name-server";
 
-/// The records for the name servers that the manifest lists. If it lists none, the user maintains these records.
+/// The records for the name servers that the manifest lists. If the manifest lists none, the user maintains these
+/// records.
 #[derive(Debug, Default)]
 pub(super) struct ApexRecords {
     names: Vec<String>,
@@ -39,7 +40,7 @@ impl ApexRecords {
         }
     }
 
-    /// Writes these records into a zone of a file.
+    /// Writes the NS records, the servers' addresses and the peers into the zone `origin` of a file.
     pub(super) fn write(&self, file: &mut DnsConfig, origin: &Name) {
         if self.names.is_empty() {
             return;

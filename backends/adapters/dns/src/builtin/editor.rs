@@ -105,7 +105,7 @@ impl RecordEditor {
         }
     }
 
-    /// Reports the desired names that no file can contain.
+    /// Reports the desired names that are invalid, regardless of a file's contents.
     pub(super) fn invalid_names(&self, desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
         let ours = desired.iter().filter(|r| r.provider == self.owner.provider);
         let errors = ours.filter_map(|resource| zone_and_name(resource).err());

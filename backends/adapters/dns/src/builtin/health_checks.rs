@@ -54,7 +54,7 @@ pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, Health
                     interval: timing.interval,
                     timeout: timing.timeout,
                     threshold: timing.threshold,
-                    // A wildcard matches any name, so use an arbitrary one.
+                    // A wildcard matches any name, so check an arbitrary host name.
                     host: template.host.as_ref().map(|host| host.replace('*', "any")),
                     ..template.clone()
                 };

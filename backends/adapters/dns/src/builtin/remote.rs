@@ -1,6 +1,6 @@
 //! Reads and writes the configuration file on a name server's machine, over SSH.
 //!
-//! This runs the user's ssh with the user's keys, agents, jump hosts and known hosts, and never lets it prompt. The
+//! This module runs the user's ssh with the user's keys, agents, jump hosts and known hosts, and disables prompts. The
 //! scripts need only tools that every Linux has (`sh`, `flock`, `sha256sum`). A lock held over a connection could
 //! outlive the connection, so the file is replaced under a short lock, and only if it has not changed since it was
 //! read.
@@ -26,7 +26,8 @@ const READ_SCRIPT: &str = "cd \"$1\" || exit 66; [ ! -e zones.json ] || cat zone
 const WRITABLE_SCRIPT: &str = "cd \"$1\" || exit 66; \
     command -v flock >/dev/null && command -v sha256sum >/dev/null || exit 69; \
     : >>.zones.lock || exit 77";
-/// $2 is the digest of the file as it was read, and $3 is the digest of the new file.
+/// Replaces the file with standard input. $2 is the digest of the file as it was read, and $3 is the digest of the new
+/// file.
 const WRITE_SCRIPT: &str = "cd \"$1\" || exit 66; umask 022; exec 9>>.zones.lock || exit 77; \
     flock -w 10 9 || exit 75; \
     sum() { sha256sum | cut -d \" \" -f 1; }; \
@@ -144,7 +145,7 @@ impl RemoteDirectory {
                 "another program is changing the file",
             ),
             Some(NOT_ALLOWED) => (ErrorClass::Auth, "this user has no write permission there"),
-            Some(NO_CONNECTION) if login_errors.iter().any(|args| stderr.contains(args)) => {
+            Some(NO_CONNECTION) if login_errors.iter().any(|it| stderr.contains(it)) => {
                 (ErrorClass::Auth, "the SSH login failed")
             }
             Some(NO_CONNECTION) => (ErrorClass::Retryable, "no connection"),

@@ -1,4 +1,4 @@
-//! Reads and writes the files of several name servers in parallel. Responses from some of them are enough, and an
+//! Reads and writes the files of several name servers in parallel. A response from one name server is enough, and an
 //! unresponsive name server is retried only occasionally.
 
 use super::store::ZoneStore;
@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 /// A name server that takes longer than this to fail is skipped for [`RETRY_AFTER`].
 const SLOW_AFTER: Duration = Duration::from_secs(1);
 
-/// How long an unreachable name server is skipped: two observations of `quorate run` at its default interval. It thus
-/// delays only one of several observations, and is soon up to date after it returns.
+/// How long an unreachable name server is skipped: two observations of `quorate run` at its default interval. Such a
+/// server thus delays only one of several observations, and is soon up to date after it recovers.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -30,8 +30,7 @@ pub(super) struct ServerResponses<T> {
 }
 
 impl<T> ServerResponses<T> {
-    /// # Errors
-    /// The first persistent error.
+    /// Discards the responses, and fails with the first persistent error, if there is one.
     pub(super) fn into_result(self) -> Result<(), ApiError> {
         self.errors.into_iter().next().map_or(Ok(()), Err)
     }

@@ -70,7 +70,8 @@ impl ZoneStore {
         }
         if let Err(findings) = config::build(&opened.file)
             && let Some(finding) = findings.first()
-            // A name server would refuse a file without zones, but here that means that the last record was removed.
+            // A name server would refuse a file without zones, but here such a file means that the last record was
+            // removed.
             && !opened.file.zones.is_empty()
         {
             let text = format!("{self}: {}: {}", finding.path, finding.message);

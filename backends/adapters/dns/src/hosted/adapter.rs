@@ -24,7 +24,8 @@ pub struct HostedAdapter<A> {
     pub(super) zones: ClusterZones,
     /// Whether unhealthy addresses are removed from the record sets; see `watch.rs`.
     is_watching: AtomicBool,
-    /// Calls share this lock, because they change different names. A health check takes it exclusively.
+    /// Calls share this lock, because they change different names. A change after a health check takes the lock
+    /// exclusively.
     pub(super) change_lock: RwLock<()>,
 }
 
@@ -58,6 +59,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         complete.observed()
     }
 
+    /// Claims a name by creating its owner record, then writes its addresses. Completes an interrupted earlier attempt.
     async fn create(&self, desired: &DesiredRecordSet) -> CallResult {
         let DesiredRecordSet { zone, name, .. } = desired;
         let hosted = match self.zone(zone).await? {
@@ -74,7 +76,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 .create(&hosted, &owner_txt_set(desired, A::TEXT_MAX)?)
                 .await
             {
-                // Another process, or an earlier attempt of this call, created it first.
+                // Another process, or an earlier attempt of this call, created the owner record first.
                 Err(error) if error.class == ErrorClass::Exists => false,
                 result => result.map(|()| true)?,
             };
@@ -164,6 +166,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         .await
     }
 
+    /// Creates a record set, or replaces `old` if it differs from `new`.
     pub(super) async fn put(
         &self,
         zone: &HostedZone,
@@ -183,7 +186,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         }
     }
 
-    /// Deletes a record set. A missing one counts as deleted.
+    /// Deletes a record set. A missing record set counts as deleted.
     async fn remove(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
         unless_missing(self.api.delete(zone, set).await).map(drop)
     }

@@ -42,8 +42,8 @@ const REGION: &str = "us-east-1";
 
 const NAMESPACE: &str = "https://route53.amazonaws.com/doc/2013-04-01/";
 
-/// An account may send five requests per second. A cluster's records need so few that they are sent at once, and are
-/// limited to that rate only after a request was throttled.
+/// An account may send five requests per second. A cluster needs so few requests that they are sent without delay, and
+/// are limited to that rate only after a request was throttled.
 const LIMIT: ApiRequestLimit<'static> = ApiRequestLimit {
     bucket: "requests",
     burst: 1_000,

@@ -22,7 +22,8 @@ fn first_resolver(text: &str) -> Option<String> {
 }
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    /// Lists our record sets. Those in a zone of an earlier manifest report whether it is still delegated here.
+    /// Lists our record sets. A record set in a zone of an earlier manifest reports whether that zone is still
+    /// delegated to this provider.
     pub(super) async fn list(&self) -> Result<Vec<ProviderResource>, ApiError> {
         let mut delegated: BTreeMap<Name, bool> = BTreeMap::new();
         let mut resources = Vec::new();

@@ -69,7 +69,7 @@ impl DigitalOceanDns {
         created.map(drop)
     }
 
-    /// A missing record counts as removed.
+    /// Deletes one record. A missing record counts as removed.
     async fn remove(&self, zone: &HostedZone, id: &str) -> Result<(), ApiError> {
         let path = format!("{}/{id}", records_path(zone));
         let removed = unless_missing(self.api.change(Method::DELETE, &path, None).await);
@@ -81,7 +81,8 @@ fn records_path(zone: &HostedZone) -> String {
     format!("/v2/domains/{}/records", zone.id)
 }
 
-/// TXT values are sent without quotes, even if they have more than 255 characters.
+/// Returns the request body for one record. TXT values are sent without quotes, even if they have more than 255
+/// characters.
 fn record_body(set: &HostedRecordSet, value: &str) -> Value {
     json!({"type": set.kind, "data": value, "ttl": set.ttl_s})
 }

@@ -150,7 +150,8 @@ pub(super) fn owner_txt_set(
     })
 }
 
-/// Parses an owner record's labels. If two clusters wrote one at once, sorting makes both pick the same winner.
+/// Parses an owner record's labels. If two clusters wrote an owner record concurrently, sorting makes both pick the
+/// same owner.
 fn parse_owner_txt(set: &HostedRecordSet) -> Option<(BTreeMap<String, String>, OwnershipLabels)> {
     let mut texts: Vec<_> = set.values.iter().collect();
     texts.sort_unstable();

@@ -30,7 +30,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     }
 
     /// Creates the missing checks for a record set's addresses, and returns the IDs of all checks in address order.
-    /// Returns no IDs if the provider is not meant to check them.
+    /// Returns no IDs if the manifest does not request checks by the provider.
     pub(super) async fn create_checks(
         &self,
         desired: &DesiredRecordSet,

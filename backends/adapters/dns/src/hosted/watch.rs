@@ -2,7 +2,7 @@
 //! removed from its record set, and is added back when it responds again.
 //!
 //! If all addresses of a name are unhealthy, all are published, as with Quorate's own name servers, because this
-//! machine may have lost its network. This module knows no provider, and decides nothing about machines.
+//! machine may have lost its network. This module is independent of the provider, and decides nothing about machines.
 
 use super::{HostedAdapter, HostedRecordSet, HostedZoneApi};
 use crate::adapter::{recorded_addresses, without_last_dot};
@@ -214,7 +214,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             .as_ref()
             .map(|ours| recorded_addresses(&ours.raw_labels));
         let (Some(old), true) = (found.set("A"), desired.as_ref() == Some(&name.desired)) else {
-            // The engine has changed the name in the meantime. It will be reread soon.
+            // The engine has changed the name in the meantime. The next periodic read picks up the change.
             return Ok(());
         };
         let new = HostedRecordSet {
@@ -226,7 +226,8 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     }
 }
 
-/// Tracks the addresses of `names`, and returns their targets. An unpublished one was unhealthy in an earlier run.
+/// Tracks the addresses of `names`, and returns their targets. An address that is not published starts as unhealthy,
+/// because an earlier run has removed it.
 fn track_names(
     health: &mut HealthTracker,
     now: Time,

@@ -24,6 +24,8 @@ pub struct ClusterZones {
 }
 
 impl ClusterZones {
+    /// Parses the zones of the current manifest and of earlier manifests. Invalid former zones are ignored.
+    ///
     /// # Errors
     /// If a zone in the manifest is not a valid DNS name.
     pub fn new(current: &[String], former: &[String]) -> Result<Self, PreflightProblem> {

@@ -60,7 +60,7 @@ fn index_record(zone: &Name, name: &Name) -> Result<Record, ApiError> {
     ))
 }
 
-/// In an update, a record's class specifies the operation.
+/// Sets a record's class, which specifies the operation in an update, and zeroes its TTL.
 fn with_class(class: DNSClass, mut record: Record) -> Record {
     record.dns_class = class;
     record.ttl = 0;
