@@ -26,7 +26,7 @@ pub const ENDPOINT: &str = "https://api-ch-gva-2.exoscale.com/v2";
 const ZONES: &str = "at-vie-1 at-vie-2 bg-sof-1 ch-dk-2 ch-gva-2 de-fra-1 de-muc-1 hr-zag-1";
 
 /// The vendor does not document its out-of-capacity message, so these phrases are assumptions.
-const SOLD_OUT: [&str; 3] = ["enough capacity", "insufficient capacity", "no capacity"];
+const OUT_OF_CAPACITY: [&str; 3] = ["enough capacity", "insufficient capacity", "no capacity"];
 
 /// How many times an operation is polled, which takes about four minutes in total.
 const MAX_POLLS: u64 = 84;
@@ -56,7 +56,7 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     let message = refusal.message.to_lowercase();
     Some(RefusalMeaning::Class(match refusal.code.as_str() {
         _ if message.contains("usage of resource") => ErrorClass::Quota,
-        _ if SOLD_OUT.iter().any(|it| message.contains(it)) => ErrorClass::Capacity,
+        _ if OUT_OF_CAPACITY.iter().any(|it| message.contains(it)) => ErrorClass::Capacity,
         _ if message.contains("already exists") => ErrorClass::Exists,
         "busy" | "conflict" => ErrorClass::Busy,
         "forbidden" => ErrorClass::Auth,

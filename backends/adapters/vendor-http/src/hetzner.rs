@@ -37,7 +37,8 @@ pub const DIALECT: ApiDialect = ApiDialect {
     reset: RateLimitReset::BucketFull,
 };
 
-/// The fix for a closed location, which has the same code as a sold-out type (`resource_unavailable`).
+/// The fix for a closed location, which has the same code as a server type that is out of capacity
+/// (`resource_unavailable`).
 const LOCATION_CLOSED_FIX: &str = "Hetzner has closed this location for new servers of all types, which can last for days: \
     give the pool another `region`";
 

@@ -58,10 +58,10 @@ pub type QueryPairs = Vec<(String, String)>;
 /// Returns the rate limit that applies to a request, if one is known.
 pub type LimitOfRequest = for<'a> fn(&HttpRequest<'a>) -> Option<ApiRequestLimit<'a>>;
 
-/// The page limit, for an API that never sends a last page. No list of one cluster needs as many.
+/// The page limit, for an API that never sends a last page. No list of one cluster's resources has that many pages.
 const PAGES_MAX: usize = 1_000;
 
-/// How the API of one vendor differs from others.
+/// The vendor-specific parts of an API: its error format, pagination and rate limit headers.
 #[derive(Clone, Copy)]
 pub struct ApiDialect {
     /// The vendor's name in messages, such as `Hetzner Cloud`.

@@ -111,18 +111,18 @@ impl XmlElement {
                 Event::Start(_) if stack.len() >= DEPTH_MAX => return None,
                 Event::Start(start) => stack.push(Self::from_start_tag(&start)?),
                 Event::Empty(start) => {
-                    let whole = Self::from_start_tag(&start)?;
+                    let completed = Self::from_start_tag(&start)?;
                     match stack.last_mut() {
-                        Some(parent) => parent.children.push(whole),
-                        None => return Some(whole),
+                        Some(parent) => parent.children.push(completed),
+                        None => return Some(completed),
                     }
                 }
                 Event::End(_) => {
-                    let mut whole = stack.pop()?;
-                    whole.text = whole.text.trim().to_owned();
+                    let mut completed = stack.pop()?;
+                    completed.text = completed.text.trim().to_owned();
                     match stack.last_mut() {
-                        Some(parent) => parent.children.push(whole),
-                        None => return Some(whole),
+                        Some(parent) => parent.children.push(completed),
+                        None => return Some(completed),
                     }
                 }
                 Event::Text(text) => {
@@ -138,10 +138,10 @@ impl XmlElement {
                     .push_str(&text.xml_content(XmlVersion::Explicit1_0)),
                 Event::GeneralRef(name) => {
                     let character = name.resolve_char_ref().ok()?;
-                    let whole = format!("&{};", &*name);
+                    let entity = format!("&{};", &*name);
                     let text = match character {
                         Some(letter) => letter.to_string(),
-                        None => quick_xml::escape::unescape(&whole).ok()?.into_owned(),
+                        None => quick_xml::escape::unescape(&entity).ok()?.into_owned(),
                     };
                     stack.last_mut()?.text.push_str(&text);
                 }

@@ -1,8 +1,8 @@
 //! Chooses the login as AWS's own tools do, from environment variables and from the profiles in `~/.aws`.
 //!
-//! Runs no command. The login is passed to the adapter as JSON, with the region: either a static key in the format of
-//! `aws configure export-credentials`, or the command that prints a key. The order of precedence follows botocore's
-//! `create_credential_resolver`.
+//! Choosing a login runs no command; only creating its key source does. The login is passed to the adapter as JSON,
+//! with the region: either a static key in the format of `aws configure export-credentials`, or the command that prints
+//! a key. The order of precedence follows botocore's `create_credential_resolver`.
 
 #[cfg(test)]
 mod tests;
@@ -218,6 +218,7 @@ fn origin(profile: &AwsProfile, has_token_file: bool) -> Option<KeyOrigin<'_>> {
         .map(|(_, it)| it)
 }
 
+/// Returns the login and the region from the user's environment and profile, or `None` if there is no login.
 fn user_access(
     user: &UserEnvironment,
     explicit_profile: Option<&str>,
@@ -278,7 +279,8 @@ fn command_line(
     Some(line)
 }
 
-/// Parses the manifest's credentials. They must be a static key, because such a text must never run a command.
+/// Parses the manifest's credentials. They must be a static key, because credentials from a manifest must never run a
+/// command.
 fn configured_access(text: &str, user: &UserEnvironment) -> Result<AwsAccess, PreflightProblem> {
     let name = profile_name(user);
     let (shared, config) = read_user_files(user);
@@ -316,7 +318,8 @@ fn configured_access(text: &str, user: &UserEnvironment) -> Result<AwsAccess, Pr
     })
 }
 
-/// Reads a key from the environment. An incomplete key is an error, because the next source may be another identity.
+/// Reads a key from the environment. An incomplete key is an error, because the next credential source may belong to
+/// another identity.
 fn key_from_environment(user: &UserEnvironment) -> Result<Option<KeyFields>, PreflightProblem> {
     let Some(access_key_id) = user.first_var(&["AWS_ACCESS_KEY_ID"]) else {
         return Ok(None);

@@ -1,7 +1,7 @@
 //! Holds the access key that signs requests, and renews a key from a command before it expires.
 //!
-//! A dedicated thread renews the key, so that no request waits for the command, which may take longer than the lease on
-//! a state in a bucket lasts.
+//! A dedicated thread renews the key, so that no request waits for the command. The command may run for longer than the
+//! lease on a state in a bucket is valid.
 
 use super::AwsKey;
 use super::key_command::{ExpiringKey, KeyCommand};
@@ -131,6 +131,7 @@ fn now() -> i64 {
     Timestamp::now().as_second()
 }
 
+/// Reruns the command whenever renewal is due, until the key needs no renewal or the last key source is dropped.
 fn renew(command: &KeyCommand, cache: &watch::Sender<CachedKey>) {
     while !cache.is_closed() {
         let due = cache.borrow().renew_at;

@@ -36,6 +36,7 @@ const SOVEREIGN_CLOUDS: [[&str; 3]; 2] = [
 /// Variables for logins that azure-identity tries before the Azure CLI, and that Quorate does not support.
 const UNSUPPORTED_VARIABLES: [&str; 2] = ["AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_PASSWORD"];
 
+/// Returns the token service of the cloud with this Resource Manager URL.
 fn authority_of(manager_url: &str) -> &'static str {
     let cloud = SOVEREIGN_CLOUDS
         .into_iter()
@@ -244,8 +245,8 @@ pub fn account_at(
     let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
     let manager_url = non_empty(&credentials.resource_manager_endpoint_url);
     let manager_url = manager_url.unwrap_or_else(|| MANAGER_URL.to_owned());
-    // A plain HTTP endpoint is the simulated Azure on this machine. It also issues the tokens, so that no request
-    // leaves the simulation.
+    // A plain HTTP endpoint is the simulated Azure on this machine. The simulation also issues the tokens, so that no
+    // request leaves the simulation.
     let simulated = endpoint.clone().filter(|it| it.starts_with("http://"));
     if simulated.is_some() && !credentials.managed_identity.is_empty() {
         let what = format!("{name}: a simulated Azure has no managed identities");

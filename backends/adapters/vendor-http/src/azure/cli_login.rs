@@ -30,7 +30,8 @@ pub(super) struct Subscription {
     pub(super) environment_name: String,
 }
 
-/// Reads the CLI's file instead of running `az account list`, because a service reloads credentials every few seconds.
+/// Returns the subscriptions of the Azure CLI. Reads the CLI's profile file instead of running `az account list`,
+/// because a service reloads credentials every few seconds.
 pub(super) fn subscriptions(user: &UserEnvironment) -> Vec<Subscription> {
     #[derive(Deserialize)]
     struct Profile {

@@ -1,7 +1,7 @@
 //! Denials by Azure Policy and by Azure's own rules: which policy denied a request, and how to comply with it.
 //!
-//! Azure's message starts with long IDs, or names no policy at all. It is rewritten so that the assignment's name is
-//! still visible when the message is truncated.
+//! Azure's message starts with long IDs, or names no policy at all. This module rewrites the message so that the
+//! assignment's name is still visible when the message is truncated.
 
 use crate::http::ApiRefusal;
 use serde_json::{Deserializer, Value};

@@ -44,11 +44,11 @@ impl ServicePrincipal {
         resource: &str,
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
-        let redactor = match &credential {
+        let secrets = match &credential {
             PrincipalCredential::Secret(secret) => vec![secret.clone()],
             PrincipalCredential::TokenFile(_) => Vec::new(),
         };
-        let redactor = Arc::new(SecretsInBody(redactor));
+        let redactor = Arc::new(SecretsInBody(secrets));
         // AZURE_AUTHORITY_HOST is often a bare host name.
         let authority = if authority.contains("://") {
             authority.to_owned()

@@ -60,6 +60,7 @@ fn config_path(user: &UserEnvironment) -> Option<PathBuf> {
     variable("EXOSCALE_CONFIG").or_else(|| files.find(|it| it.exists()))
 }
 
+/// Returns the selected account's credentials as JSON. Runs the account's `secretCommand`, if it has one.
 fn from_file(path: &Path, user: &UserEnvironment) -> Result<String, String> {
     let text = std::fs::read_to_string(path).map_err(|error| error.to_string())?;
     let tables = parse_tables(text.trim_start_matches('\u{feff}'))?;

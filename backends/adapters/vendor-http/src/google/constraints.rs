@@ -1,6 +1,7 @@
 //! Recognizes denials by organization policies, and names the manifest field that satisfies each constraint.
 //!
-//! Only the message identifies a denial: its reason, `conditionNotMet`, also reports an outdated fingerprint.
+//! Only the message identifies a denial, because Google also uses its reason, `conditionNotMet`, for an outdated
+//! fingerprint.
 
 const SUBNETS_FIX: &str =
     "set `regions.REGION.subnets` of the provider to a subnet that the policy allows";

@@ -196,8 +196,8 @@ struct GoogleCredentials<'a> {
     fields: Value,
     /// The OAuth scopes of the access tokens.
     scopes: &'static str,
-    /// The endpoint, if it uses plain HTTP and is therefore a simulated Google Cloud on this machine. It also issues
-    /// tokens, so that no request leaves the simulation.
+    /// The endpoint, if it uses plain HTTP and is therefore a simulated Google Cloud on this machine. The simulation
+    /// also issues tokens, so that no request leaves the simulation.
     simulated_endpoint: Option<&'a str>,
 }
 

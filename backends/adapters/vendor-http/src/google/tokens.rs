@@ -61,8 +61,8 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
         "deleted_client",
     ];
     let is_auth_failure = auth_failures.contains(&refusal.code.as_str());
-    let auth_failures = is_auth_failure.then_some(RefusalMeaning::Class(ErrorClass::Auth));
-    auth_failures.or_else(|| (dialect::DIALECT.meaning)(refusal))
+    let auth_meaning = is_auth_failure.then_some(RefusalMeaning::Class(ErrorClass::Auth));
+    auth_meaning.or_else(|| (dialect::DIALECT.meaning)(refusal))
 }
 
 /// Returns a client for requests that have these secrets in their bodies.

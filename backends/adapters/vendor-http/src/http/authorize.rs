@@ -31,6 +31,8 @@ pub struct BearerToken {
 }
 
 impl BearerToken {
+    /// Builds the header value for a token.
+    ///
     /// # Errors
     /// The token has characters that are invalid in a header.
     pub fn new(token: Secret) -> Result<Self, InvalidHeaderValue> {

@@ -74,7 +74,7 @@ impl RefusalMeaning {
     }
 }
 
-/// How far a request without a response got.
+/// Whether a request that got no response may have reached the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SendStage {
     /// No byte was sent: DNS resolution, connecting or the TLS handshake failed.

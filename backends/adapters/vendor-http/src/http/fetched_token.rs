@@ -9,7 +9,7 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// A rejected token that is younger than this is invalid rather than expired, so fetching another would not help.
+/// A rejected token that is younger than this is invalid rather than expired, so fetching another token would not help.
 const MIN_REFETCH_AGE: Duration = Duration::from_secs(60);
 
 /// A token with its lifetime.
@@ -69,7 +69,8 @@ struct CachedToken {
 }
 
 impl<S: TokenSource> FetchedToken<S> {
-    /// Fetches no token yet. Example arguments: `AUTHORIZATION` and `"Bearer "`, or `x-auth-token` and `""`.
+    /// Creates the authorization without fetching a token. Example arguments: `AUTHORIZATION` and `"Bearer "`, or
+    /// `x-auth-token` and `""`.
     pub fn new(source: S, header: HeaderName, prefix: &'static str) -> Self {
         Self {
             source,

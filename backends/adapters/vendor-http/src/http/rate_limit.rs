@@ -13,6 +13,7 @@ const REFILL_REQUESTS: u64 = 10;
 /// The bounds of the wait for a token bucket to refill, because clocks may differ.
 const REFILL_WAIT_MIN: Span = Span::from_secs(1);
 const REFILL_WAIT_MAX: Span = Span::from_secs(60);
+/// The upper bound for a reported reset time, in seconds.
 const RESET_MAX_S: u64 = 86_400;
 
 /// How long a request counts towards an hourly limit.

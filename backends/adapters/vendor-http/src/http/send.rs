@@ -1,4 +1,4 @@
-//! Sends one request: waits for a rate limit slot, logs it, classifies a failure, and redacts secrets.
+//! Sends one request: waits for a rate limit slot, logs the request, classifies a failure, and redacts secrets.
 //!
 //! Does not handle pagination or interpret successful responses.
 

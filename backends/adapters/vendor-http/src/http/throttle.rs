@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// After throttling, requests are sent at most this many times slower than the vendor's limit allows.
+/// After throttling, the refill interval grows to at most this multiple of the vendor's interval.
 const MAX_SLOWDOWN: u32 = 4;
 
 /// A vendor's rate limit for one kind of request.
@@ -146,6 +146,7 @@ impl Level {
         self.interval = interval;
     }
 
+    /// Shortens the interval by an eighth, down to `base_interval`, and lowers the level to the reported one.
     fn on_accepted(&mut self, now: Instant, rate: Option<ApiRateLimit>) {
         let interval = (self.interval - self.interval / 8).max(self.base_interval);
         self.set_interval(now, interval);
@@ -154,6 +155,7 @@ impl Level {
         self.full_at = self.full_at.max(now + self.interval * missing);
     }
 
+    /// Doubles the interval, up to [`MAX_SLOWDOWN`] times `base_interval`, and allows no request for `pause`.
     fn on_throttled(&mut self, sent_at: Instant, now: Instant, pause: Duration) {
         // If requests that were sent together are throttled, only the first one slows the rate.
         if self.throttled_at.is_none_or(|last| sent_at > last) {

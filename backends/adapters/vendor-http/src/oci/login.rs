@@ -56,9 +56,13 @@ pub fn credentials(
     let is_configured = configured.is_some();
     let text = configured.unwrap_or_else(|| read_file(user, "OCI_CLI_CONFIG_FILE", ".oci/config"));
     let text = text.trim_start_matches('\u{feff}');
-    let rc = (!is_configured).then(|| read_file(user, "OCI_CLI_RC_FILE", ".oci/oci_cli_rc"));
-    let rc = |name: &str| section(rc.as_ref()?, |header| header == name || header == "DEFAULT");
-    let preferred = || rc("OCI_CLI_SETTINGS")?.remove("default_profile");
+    let rc_text = (!is_configured).then(|| read_file(user, "OCI_CLI_RC_FILE", ".oci/oci_cli_rc"));
+    let rc_section = |name: &str| {
+        section(rc_text.as_ref()?, |header| {
+            header == name || header == "DEFAULT"
+        })
+    };
+    let preferred = || rc_section("OCI_CLI_SETTINGS")?.remove("default_profile");
     let chosen = variable("profile").or_else(preferred);
     let name = chosen.as_deref().unwrap_or("DEFAULT");
     let mut settings = match section(text, |header| header == name) {
@@ -67,7 +71,7 @@ pub fn credentials(
         None if chosen.is_some() => return Err(problem(&format!("there is no profile {name}"))),
         profile => profile.unwrap_or_default(),
     };
-    settings.extend(rc(name).unwrap_or_default());
+    settings.extend(rc_section(name).unwrap_or_default());
     let names = "auth user tenancy fingerprint region key_file key_content security_token_file";
     let variables = names.split(' ').map(|name| (name, variable(name)));
     for (name, value) in

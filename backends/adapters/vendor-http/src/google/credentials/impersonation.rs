@@ -52,6 +52,7 @@ impl Impersonation {
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
         let url = credentials.url(URL_FIELD)?;
+        // Only validates the URL. Each token request creates its own client.
         client(&url, Vec::new(), timeouts)?;
         let fields = &credentials.fields;
         let seconds = fields["service_account_impersonation"]["token_lifetime_seconds"].as_u64();

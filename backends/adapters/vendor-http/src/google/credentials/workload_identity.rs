@@ -58,6 +58,7 @@ impl WorkloadIdentity {
                     .problem("get the workload's token neither from a file nor as JSON from a URL")
             })?;
         let exchange_url = credentials.url("token_url")?;
+        // Only validates the URLs. Each token request creates its own client.
         for url in source.url.iter().chain([&exchange_url]) {
             token_client(url, Vec::new(), timeouts)?;
         }
