@@ -82,7 +82,7 @@ impl S3Bucket {
         Ok(true)
     }
 
-    /// Returns `false` if `create_only` is set and the object already exists.
+    /// Writes an object. Returns `false` if `create_only` is set and the object already exists.
     async fn write(&self, key: &str, create_only: bool, bytes: &[u8]) -> Result<bool, ObjectError> {
         let mut request = S3Request::new(Method::PUT, key)
             .checksum(Md5::new_with_prefix(bytes))

@@ -42,7 +42,7 @@ impl S3Bucket {
         Self::new(url, endpoint.as_deref(), region, key)
     }
 
-    /// Without an endpoint, uses the AWS endpoint of the region.
+    /// Creates the client. Without an endpoint, uses the AWS endpoint of the region.
     pub(super) fn new(
         url: &BucketUrl,
         endpoint: Option<&str>,

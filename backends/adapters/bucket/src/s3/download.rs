@@ -1,4 +1,4 @@
-//! Reads an object. If the connection breaks, a range request continues at the next byte.
+//! Reads an object. If the connection breaks, a range request resumes the download at the next byte.
 //!
 //! The caller verifies the content: both backups and the records of a state contain checksums.
 

@@ -16,7 +16,7 @@ pub(super) struct TransferRetries {
 }
 
 impl TransferRetries {
-    /// Waits until the next attempt is due, or returns the error if there will be none.
+    /// Waits until the next attempt is due, or returns the error if the request must not be retried.
     pub(super) async fn wait_after(&mut self, error: ObjectError) -> Result<(), ObjectError> {
         let failing_for = self
             .first_failure

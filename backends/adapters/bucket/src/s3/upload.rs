@@ -1,4 +1,4 @@
-//! Uploads a file. A large file is sent as a multipart upload, so a broken connection costs only one part.
+//! Uploads a file. A large file is sent as a multipart upload, so only one part is resent after a broken connection.
 //!
 //! The object store verifies each part by `Content-MD5`, which more stores support than S3's newer checksums.
 
@@ -46,7 +46,8 @@ impl BucketUpload<'_> {
         let id = with_retries(|| self.post(&[("uploads", "")], "", "UploadId")).await?;
         let result = self.send_parts(&id, length).await;
         if result.is_err() {
-            // If this fails too, the parts stay until a lifecycle rule of the bucket deletes them.
+            // Abort the upload. If the abort also fails, the parts stay until a lifecycle rule of the bucket deletes
+            // them.
             let query = [("uploadId", id.as_str())];
             let abort = S3Request::new(Method::DELETE, self.key).query(&query);
             drop(self.bucket.send(abort).await);
@@ -89,7 +90,8 @@ impl BucketUpload<'_> {
         Ok(tag.unwrap_or_default().to_owned())
     }
 
-    /// Returns the `expected` element of the response. S3 can report an error after it has sent status 200.
+    /// Sends a POST request, and returns the `expected` element of the response. S3 can report an error after it has
+    /// sent status 200.
     async fn post(
         &self,
         query: &[(&str, &str)],
