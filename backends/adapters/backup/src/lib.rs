@@ -56,10 +56,11 @@ pub struct BackupBucket {
 }
 
 impl BackupBucket {
-    /// Opens the bucket with the credentials in AWS's environment variables. Sends no request.
+    /// Opens the bucket with the credentials from AWS's environment variables or profiles. Sends no request to the
+    /// bucket.
     ///
     /// # Errors
-    /// If a variable is missing or invalid.
+    /// If a setting is missing or invalid.
     pub fn open(url: &BucketUrl, cluster: &str) -> Result<Self, BackupError> {
         let bucket = S3Bucket::from_env(url).map_err(|source| BackupError::Objects {
             url: url.to_string(),

@@ -112,10 +112,10 @@ fn write(
 }
 
 fn tar_header(length: u64) -> tar::Header {
-    let mut head = tar::Header::new_gnu();
-    head.set_size(length);
-    head.set_mode(0o600);
-    head
+    let mut header = tar::Header::new_gnu();
+    header.set_size(length);
+    header.set_mode(0o600);
+    header
 }
 
 /// Decrypts a backup. Extracts the snapshot to a new file `name` in `dir`, and the secret files into memory.

@@ -45,7 +45,7 @@ impl StoredBackup {
         };
         let name = name.to_owned();
         let backup = Self { uid, name };
-        // The name is later used as a file name.
+        // The name is later used as a file name, so it must not contain a slash.
         (!backup.name.contains('/') && backup.key(cluster) == key).then_some(backup)
     }
 }
