@@ -174,8 +174,9 @@ fn trim_node(node: &mut Node) {
     }
 }
 
-/// Drops the fields that make up most of a pod's size, because all pods are in memory at once.
-fn trim_pod(pod: &mut Pod) {
+/// Drops the fields that make up most of a pod's size, because all pods are in memory at once. The mounts of
+/// `hostPath` and `emptyDir` volumes stay, because they show whether an eviction loses data.
+pub(super) fn trim_pod(pod: &mut Pod) {
     pod.metadata.managed_fields = None;
     if let Some(annotations) = &mut pod.metadata.annotations {
         annotations.remove(LAST_APPLIED);
@@ -186,6 +187,10 @@ fn trim_pod(pod: &mut Pod) {
             .retain(|it| it.projected.is_none() && it.secret.is_none() && it.config_map.is_none());
         volumes.shrink_to_fit();
     }
+    let is_on_node = |name: &str| {
+        let mut volumes = spec.volumes.iter().flatten();
+        volumes.any(|it| it.name == name && (it.host_path.is_some() || it.empty_dir.is_some()))
+    };
     for containers in spec
         .init_containers
         .iter_mut()
@@ -193,8 +198,11 @@ fn trim_pod(pod: &mut Pod) {
     {
         containers.shrink_to_fit();
         for container in containers {
-            (container.env, container.volume_mounts) = (None, None);
-            (container.command, container.args) = (None, None);
+            (container.env, container.command, container.args) = (None, None, None);
+            if let Some(mounts) = &mut container.volume_mounts {
+                mounts.retain(|it| is_on_node(&it.name));
+                mounts.shrink_to_fit();
+            }
         }
     }
     let statuses = pod

@@ -115,7 +115,8 @@ mod tests {
     }
 
     fn found(pod: &Value) -> Vec<(PodLoss, String)> {
-        let pods = [serde_json::from_value(pod.clone()).unwrap()];
+        let mut pods = [serde_json::from_value(pod.clone()).unwrap()];
+        crate::api::pages::trim_pod(&mut pods[0]);
         let mut all = by_machine("shop", &pods);
         Vec::from_iter(all.remove(&ResourceId::new("shop/w/1")).unwrap_or_default())
     }
