@@ -1,6 +1,7 @@
 //! Parses a bucket's XML responses: errors, and pages of key lists.
 
 use crate::ObjectError;
+use quick_xml::escape::unescape;
 use quick_xml::events::Event;
 use quick_xml::{Reader, XmlVersion};
 use std::error::Error;
@@ -8,16 +9,20 @@ use std::error::Error;
 /// Returns the name and text of each element, in document order.
 fn element_texts(document: &str) -> Vec<(String, String)> {
     let mut reader = Reader::from_str(document);
-    let (mut element_name, mut texts) = (String::new(), Vec::new());
+    let (mut text, mut texts) = (String::new(), Vec::new());
     loop {
         match reader.read_event() {
-            Ok(Event::Start(start)) => start.name().0.clone_into(&mut element_name),
-            Ok(Event::Text(text)) => {
-                let text = text.xml_content(XmlVersion::Explicit1_0);
-                let text = text.trim();
-                if !text.is_empty() {
-                    texts.push((element_name.clone(), text.to_owned()));
+            Ok(Event::Start(_)) => text.clear(),
+            Ok(Event::Text(part)) => text.push_str(&part.xml_content(XmlVersion::Explicit1_0)),
+            Ok(Event::GeneralRef(name)) => {
+                let reference = format!("&{};", &*name);
+                text.push_str(unescape(&reference).as_deref().unwrap_or(&reference));
+            }
+            Ok(Event::End(end)) => {
+                if !text.trim().is_empty() {
+                    texts.push((end.name().0.to_owned(), text.trim().to_owned()));
                 }
+                text.clear();
             }
             Ok(Event::Eof) | Err(_) => return texts,
             Ok(_) => {}
@@ -39,15 +44,18 @@ pub(crate) struct KeyPage {
 }
 
 impl KeyPage {
-    /// Returns `None` if the document is not a key list.
+    /// Returns `None` if the document is not a key list, or if it is truncated and has no continuation token.
     pub(crate) fn parse(document: &str) -> Option<Self> {
         if !document.contains("<ListBucketResult") {
             return None;
         }
         let texts = element_texts(document);
         let is_truncated = first_text(&texts, "IsTruncated") == Some("true");
-        let next_token = first_text(&texts, "NextContinuationToken").filter(|_| is_truncated);
-        let next_token = next_token.map(str::to_owned);
+        let next_token = if is_truncated {
+            Some(first_text(&texts, "NextContinuationToken")?.to_owned())
+        } else {
+            None
+        };
         let keys = texts.into_iter().filter(|(name, _)| name == "Key");
         Some(Self {
             keys: keys.map(|(_, key)| key).collect(),
@@ -123,6 +131,13 @@ mod tests {
             assert_eq!(read.next_token.as_deref(), more.then_some("1/a="));
         }
         assert_eq!(KeyPage::parse("<html>"), None);
+        let without_token = page(true).replace("NextContinuationToken", "NextMarker");
+        assert_eq!(KeyPage::parse(&without_token), None);
+        let escaped = page(false).replace("shop/b", "r &amp; d/&#98;");
+        assert_eq!(
+            KeyPage::parse(&escaped).unwrap().keys,
+            ["shop/a", "r & d/b"]
+        );
     }
 
     #[test]
