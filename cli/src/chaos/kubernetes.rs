@@ -195,7 +195,11 @@ fn pod_arguments(args: &ChaosArgs) -> Vec<String> {
     let path = |path: &Path| path.to_string_lossy().into_owned();
     let mut line = vec!["chaos".to_owned()];
     line.extend(args.files.iter().map(|file| path(file)));
-    let world = args.world.to_possible_value();
+    // A search does not accept `--world`.
+    let world = args
+        .world
+        .to_possible_value()
+        .filter(|_| args.search.swarm.is_none());
     let options = [
         ("cluster", args.cluster.clone()),
         ("world", world.map(|world| world.get_name().to_owned())),
@@ -263,6 +267,15 @@ mod tests {
             "--no-progress",
         ];
         assert_eq!(pod["containers"][0]["args"], json!(line));
+    }
+
+    #[test]
+    fn pods_of_a_search_accept_their_arguments() {
+        let line = pod_arguments(&args(
+            "quorate chaos a.yaml --swarm 9 --job-image quorate:1",
+        ));
+        let line = line.join(" ").replace("$(JOB_COMPLETION_INDEX)", "0");
+        assert_eq!(args(&format!("quorate {line}")).search.swarm, Some(9));
     }
 
     #[test]
