@@ -13,7 +13,8 @@ use quorate_manifest::diagnostic::Diagnostic;
 use quorate_manifest::document;
 use quorate_manifest::units::{Duration, Percent, Rate};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// A file of faults.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -68,10 +69,18 @@ pub struct VendorFault {
     /// The HTTP status of errors and outages. By default errors are a 500, and outages do not
     /// respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "http_status")]
     pub status: Option<u16>,
     /// The vendor's error code, for errors and sold-out machines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
+}
+
+fn http_status<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u16>, D::Error> {
+    match Option::<u16>::deserialize(deserializer)? {
+        Some(..100 | 1_000..) => Err(D::Error::custom("an HTTP status has three digits")),
+        status => Ok(status),
+    }
 }
 
 impl VendorFault {

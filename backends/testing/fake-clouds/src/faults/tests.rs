@@ -47,6 +47,9 @@ fn read_reports_errors_with_their_lines() {
     let text = "faults:\n  - do: provider.lost-replies\n";
     let errors = read(text.as_bytes()).expect_err("there is no such fault");
     assert_eq!(errors[0].span.line, 2);
+    let text = "faults:\n  - do: provider.api-error\n    status: 42\n";
+    let errors = read(text.as_bytes()).expect_err("it is no HTTP status");
+    assert_eq!(errors[0].span.line, 3);
 }
 
 #[test]
