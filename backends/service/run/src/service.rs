@@ -222,7 +222,8 @@ impl ActiveService<'_> {
                             let _ended = stop_sender.send(signal);
                         }
                         Some(ServiceRequest::Reload) => {
-                            if reload(self.settings, &self.metrics, &mut self.manifest) {
+                            let has_changed = reload(self.settings, &self.metrics, &mut self.manifest);
+                            if has_changed {
                                 is_restarting = true;
                                 let _ended = stop_sender.send(StopRequest::Restart);
                             }
