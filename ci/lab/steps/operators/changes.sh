@@ -55,10 +55,18 @@ step_leave() {
   check "nothing is left to do" within 60 nothing_to_do
 }
 
+# workers_change NAME=VALUE...: like `change`, but the control plane keeps its nodes.
+workers_change() {
+  local kept
+  # shellcheck disable=SC2016 # jq's variable
+  edit_manifest . && kept=$(jq '.spec.nodePools | map(select(.name | startswith("cp-")))' "$LAB/machines.yaml") && change "$@" \
+    && edit_manifest --argjson kept "$kept" '.spec.nodePools |= $kept + map(select(.name | startswith("w-")))'
+}
+
 step_back() {
   local target=$CLUSTER-w-d-1
   check "the database is healthy" database_with "$SETTINGS" || return
-  change IN_D=
+  workers_change IN_D=
   check "provider d gets a worker" applied || return
   check "its pods cannot reach PostgreSQL" on "$target" \
     "echo 'table inet lab_clone { chain c { type filter hook forward priority 0; tcp dport 5432 drop; }; }' | nft -f -" || return
@@ -77,11 +85,11 @@ instance_on() {
 # replica_returns NODE: the node on which its successor fails.
 replica_returns() {
   local instance
-  change IN_A='# '
+  workers_change IN_A='# '
   ! APPLY_SECONDS=60 applied && within 60 instance_on "$1" && instance=$(instance_on "$1") \
     && says 'is retained on' "$QUORATE" status "$LAB/machines.yaml" --state "$STATE" \
     && says 'Retain +Released' admin get persistentvolumes || return 1
-  change IN_A=
+  workers_change IN_A=
   admin cordon "$1" && admin delete persistentvolumeclaims,jobs,pods --selector "cnpg.io/instanceName=$instance" \
     && applied && database_recovers && instance_on "$CLUSTER-w-a-1" && applied && ! admin get persistentvolumes | grep Retain
 }
