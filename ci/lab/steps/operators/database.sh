@@ -37,8 +37,10 @@ in_pod_on() {
   IN_POD=(nsenter --net --target "$process")
 }
 
-# Replicas find their primary by name, and with Kubernetes 1.34 both pods of CoreDNS start on one node.
+# Replicas find their primary by name, and with Kubernetes 1.34 both pods of CoreDNS start on one node. Since 1.35,
+# Quorate runs one on each node, and keeps this Deployment at zero replicas.
 cluster_dns_spread() {
+  ! admin get daemonset coredns --namespace kube-system || return 0
   admin patch deployment coredns --namespace kube-system --patch '{ "spec": { "replicas": 3, "template": { "spec": {
     "topologySpreadConstraints": [{ "maxSkew": 1, "topologyKey": "quorate.dev/provider", "whenUnsatisfiable": "DoNotSchedule",
       "labelSelector": { "matchLabels": { "k8s-app": "kube-dns" } }, "matchLabelKeys": ["pod-template-hash"] }] } } } }'
