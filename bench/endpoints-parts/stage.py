@@ -40,6 +40,7 @@ def shell(script: str) -> None:
 def make_network() -> None:
     shell("""
         mount -t tmpfs tmpfs /run
+        mkdir /run/quorate-failover
         ip link set lo up
         ip link add quorate0 type bridge
         ip address add 10.88.0.1/16 dev quorate0
@@ -169,7 +170,7 @@ class Stage:
 
     def start_witness(self, quorate: str, number: int) -> None:
         home = self.plane.folder / f"witness-{number}"
-        for folder in ("var/quorate/mesh", "var/quorate-failover", "kubernetes/pki"):
+        for folder in ("var/quorate/mesh", "var/quorate-failover", "run", "kubernetes/pki"):
             (home / folder).mkdir(parents=True)
         for name in ("ca.crt", "apiserver.crt", "apiserver.key"):
             shutil.copy(self.plane.folder / name, home / "kubernetes/pki")
@@ -179,7 +180,8 @@ class Stage:
         (home / "var/quorate/mesh/links").write_text(f"# {0:016x} {list_digest(links):016x}{links}")
         self.write_settings(number, [])
         network = ["ip", "netns", "exec", str(number)] if number > 1 else []
-        mounts = f"mount --bind {home}/var /var/lib; mount -t tmpfs tmpfs /etc; ln -s {home}/kubernetes /etc"
+        mounts = (f"mount --bind {home}/var /var/lib; mount --bind {home}/run /run/quorate-failover; "
+                  f"mount -t tmpfs tmpfs /etc; ln -s {home}/kubernetes /etc")
         for part in ("identity", "run"):
             self.plane.start(f"{home.name}-{part}", *network, "unshare", "--mount", "sh", "-euc",
                              f'{mounts}; echo haproxy:x:99:99::/: >/etc/passwd; exec "$0" failover {part}', quorate)

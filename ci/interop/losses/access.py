@@ -78,7 +78,7 @@ def role_shows_what_an_administrator_sees(_: Machines) -> None:
     analyze("quorate chaos --kubeconfig reader --save-dump groups.json")
     assert '"big":7' in sh("cat groups.json")
     sh("kubectl delete configmap cluster-autoscaler-status -n kube-system")
-    for request in ("list secrets", "list configmaps", "delete pods"):
+    for request in ("list secrets", "get secrets", "patch configmaps", "delete pods"):
         sh(f"kubectl --kubeconfig reader auth can-i {request}", 1)
 
 
