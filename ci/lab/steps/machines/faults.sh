@@ -105,7 +105,7 @@ step_faults() {
   write_three ENDPOINT_B="lxc:///?socket=$LAB/no.sock&roots=$ROOTS/b&forward=open"
   check "a provider that is not there" refused_before_start no.sock
   write_three COUNT_A=300
-  check "more machines than addresses" refused_before_start address
+  check "more machines than addresses" refused_before_start 'has no room .* for 300 nodes'
   write_three
   check "a foreign domain has the name of a machine" take_name
   check "apply names it" fails_naming "${CLUSTER}[-/]b[-/]1"
