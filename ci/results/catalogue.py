@@ -15,6 +15,9 @@ PREDICTIONS = (*PROVISIONING, "backends/testing/drill")
 PLANNING = ("sim/planning", "cli/src")
 CLAUDIE = (*CLOUDS, "engine/claudie")
 
+# The release that `quorate init` writes, for the scripts whose default is one that needs less building.
+INIT_RELEASE = "KUBERNETES=1.36"
+
 
 @dataclass(frozen=True)
 class Entry:
@@ -86,7 +89,7 @@ ENTRIES = [
     lab("machines-faults", "faults", 20, "`apply` reports hanging providers, dying machines and full disks, and does the rest"),
     lab("machines-crash", "crash", 60, "A killed `apply` or `destroy` duplicates nothing and leaves nothing", key_checks="before"),
     lab("virtual", "", 6, "Virtual machines work with cloud-init and the kernel's WireGuard"),
-    lab("starter", "", 55, "The manifest of `init` works on virtual machines, with a proxy and mirrors"),
+    lab("starter", "", 55, "The manifest of `init` works on virtual machines, with a proxy and mirrors", arguments="1.36"),
     lab("wireguard", "", 4, "Relays and failure detection work with the kernel's WireGuard"),
     cluster("network", "account pods users losses", 10, "Pods, DNS and the API keep working when a provider is isolated"),
     cluster("failover", "failover", 20, "Traffic leaves a failed provider, node or path"),
@@ -125,24 +128,29 @@ ENTRIES = [
         variables="COMPACT=yes"),
     lab("operators-changes", "taint back types upgrade leave rejoin", 50, "PostgreSQL keeps writing while its nodes change",
         arguments="1.35 1.36"),
-    lab("clouds", "", 8, "A cluster at three simulated clouds survives the loss of one", code=CLOUDS),
-    lab("clouds-standbys", "", 12, "Standbys take over from each other", arguments="standbys", selection="standbys", code=CLOUDS),
+    lab("clouds", "", 8, "A cluster at three simulated clouds survives the loss of one", variables=INIT_RELEASE, code=CLOUDS),
+    lab("clouds-standbys", "", 12, "Standbys take over from each other", arguments="standbys", variables=INIT_RELEASE,
+        selection="standbys", code=CLOUDS),
     lab("clouds-private", "", 12, "A cluster of private nodes survives the loss of a provider or a jump node", arguments="private",
-        selection="private", code=CLOUDS),
-    lab("vendors", "", 12, "A cluster works at the simulated Exoscale, OCI, Verda and CloudRift", code=CLOUDS),
-    lab("conformance", "", 180, "Kubernetes' own end-to-end tests pass", code=CLOUDS),
+        variables=INIT_RELEASE, selection="private", code=CLOUDS),
+    lab("vendors", "", 12, "A cluster works at the simulated Exoscale, OCI, Verda and CloudRift", variables=INIT_RELEASE, code=CLOUDS),
+    lab("conformance", "", 180, "Kubernetes' own end-to-end tests pass", variables=INIT_RELEASE, code=CLOUDS),
     lab("tutorial", "", 10, "The tutorial's commands work", selection="full fast", code=(*CLOUDS, *PLANNING)),
     lab("tutorial-short", "", 5, "The tutorial's short path works", arguments="short", selection="short fast",
         code=(*CLOUDS, *PLANNING)),
     lab("tutorial-slow", "", 22, "The tutorial takes at most 1.5 times as long over 5 Mbit/s", arguments="full compare",
         selection="full compare", code=(*CLOUDS, *PLANNING)),
-    lab("migration", "", 30, "A shop moves in and back under load, and loses no write", code=(*CLOUDS, *PLANNING)),
-    lab("claudie", "", 10, "An example of Claudie becomes a working cluster", arguments='"$CLAUDIE"', code=CLAUDIE),
+    lab("migration", "", 30, "A shop moves in and back under load, and loses no write", variables=INIT_RELEASE,
+        code=(*CLOUDS, *PLANNING)),
+    lab("claudie", "", 10, "An example of Claudie becomes a working cluster", arguments='"$CLAUDIE"', variables=INIT_RELEASE,
+        code=CLAUDIE),
     script("claudie-examples", 'ci/interop/claudie/run --quorate "$QUORATE" "$CLAUDIE/docs"', 15, CLAUDIE,
            "Claudie's examples apply at the simulated clouds"),
-    script("losses", "ci/interop/losses/run", 50, ("sim/impact", "cli/src"), "The analysis of dumps agrees with a real control plane"),
-    script("scheduler", "ci/interop/scheduler/run", 15, ("engine/placement",), "Quorate's scheduler agrees with kube-scheduler"),
-    script("helm", "ci/interop/helm/run", 20, PROVISIONING, "Charts apply with Helm 3 and Helm 4"),
+    script("losses", f"{INIT_RELEASE} ci/interop/losses/run", 50, ("sim/impact", "cli/src"),
+           "The analysis of dumps agrees with a real control plane"),
+    script("scheduler", f"{INIT_RELEASE} ci/interop/scheduler/run", 15, ("engine/placement",),
+           "Quorate's scheduler agrees with kube-scheduler"),
+    script("helm", f"{INIT_RELEASE} ci/interop/helm/run", 20, PROVISIONING, "Charts apply with Helm 3 and Helm 4"),
     script("postgres", "ci/interop/postgres", 3, ("docs/guides/migration",), "The migration's switchover keeps the last write"),
     script("dns", "ci/interop/dns", 2, ("backends/agents/name-server", "backends/adapters/dns"),
            "The name server and RFC 2136 updates work with other DNS software"),
