@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2154,SC2034
 # Part of ci/lab/lanes/storage: a StatefulSet with a volume on the disk of its node. Sourced.
 
-LOCAL_PATH=/var/lib/lab-volume
+LOCAL_DIRECTORY=/var/lib/lab-volume
 LOCAL_CLAIM=default/data-writer-0
 
 local_writer_runs() {
-  on "$1" mkdir -p "$LOCAL_PATH" && admin apply --filename - <<END || return 1
+  on "$1" mkdir -p "$LOCAL_DIRECTORY" && admin apply --filename - <<END || return 1
 apiVersion: v1
 kind: PersistentVolume
 metadata: { name: on-one-node }
@@ -13,7 +13,7 @@ spec:
   capacity: { storage: 1Gi }
   accessModes: [ReadWriteOnce]
   storageClassName: local
-  local: { path: $LOCAL_PATH }
+  local: { path: $LOCAL_DIRECTORY }
   nodeAffinity:
     required:
       nodeSelectorTerms: [{ matchExpressions: [{ key: kubernetes.io/hostname, operator: In, values: [$1] }] }]
@@ -37,12 +37,12 @@ spec:
       spec: { accessModes: [ReadWriteOnce], storageClassName: local, resources: { requests: { storage: 1Gi } } }
 END
   : >"$LAB/lines"
-  within 120 local_lines_grew "$1" && on "$1" cat "$LOCAL_PATH/lines" >"$LAB/lines"
+  within 120 local_lines_grew "$1" && on "$1" cat "$LOCAL_DIRECTORY/lines" >"$LAB/lines"
 }
 
 # The file on the machine begins with all lines that were seen before, and its pod still writes.
 local_lines_grew() {
-  on "$1" cat "$LOCAL_PATH/lines" >"$LAB/lines.now" \
+  on "$1" cat "$LOCAL_DIRECTORY/lines" >"$LAB/lines.now" \
     && cmp --bytes "$(wc -c <"$LAB/lines")" "$LAB/lines" "$LAB/lines.now" \
     && [ "$(tail -1 "$LAB/lines.now")" -ge $((EPOCHSECONDS - 3)) ]
 }
