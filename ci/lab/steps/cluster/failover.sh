@@ -199,7 +199,8 @@ detours_kept() {
   local code=0 worker other
   worker=$(worker_at a)
   read -r other _ < <(mesh_interface "$(worker_at b)")
-  witnesses_reset || return 1
+  # Each agent returns to a path only once in ten minutes, and this path has just returned.
+  on_each "systemctl restart quorate-failover" && witnesses_reset || return 1
   ci/lab/tools/firewall part a b
   sleep 10
   COLUMNS=600 status >"$LAB/status.log"
