@@ -69,7 +69,12 @@ fn volume_loss(pod: &Pod, spec: &PodSpec, volume: &Volume) -> Option<PodLoss> {
     if is_disposable_volume(pod.annotations(), &volume.name) {
         return None;
     }
-    let containers = spec.containers.iter();
+    // Sidecar containers are listed among the init containers.
+    let containers = spec
+        .init_containers
+        .iter()
+        .flatten()
+        .chain(&spec.containers);
     let mounts = containers.flat_map(|it| it.volume_mounts.iter().flatten());
     let mut writable = mounts.filter(|it| it.name == volume.name && it.read_only != Some(true));
     if let Some(host) = &volume.host_path {
@@ -137,6 +142,24 @@ mod tests {
             assert_eq!(found(&pod), [(loss, "web/a".to_owned())]);
             let safe = json!({"cluster-autoscaler.kubernetes.io/safe-to-evict": "true"});
             assert_eq!(found(&with(&pod, "/metadata/annotations", safe)), []);
+        }
+    }
+
+    #[test]
+    fn volume_that_only_an_init_or_sidecar_container_writes_is_a_loss() {
+        for (loss, volume) in [
+            (PodLoss::HostPath, json!({"hostPath": {"path": "/srv"}})),
+            (PodLoss::EmptyDir, json!({"emptyDir": {}})),
+        ] {
+            for restart_policy in [None, Some("Always")] {
+                let mut pod = pod(volume.clone());
+                let mounts = pod["spec"]["containers"][0]["volumeMounts"].take();
+                pod["spec"]["initContainers"] =
+                    json!([{"name": "b", "restartPolicy": restart_policy, "volumeMounts": mounts}]);
+                assert_eq!(found(&pod), [(loss, "web/a".to_owned())], "{pod}");
+                let read_only = "/spec/initContainers/0/volumeMounts/0/readOnly";
+                assert_eq!(found(&with(&pod, read_only, json!(true))), []);
+            }
         }
     }
 
