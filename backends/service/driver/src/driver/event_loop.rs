@@ -37,7 +37,7 @@ pub(super) struct EventLoop<'a> {
     contract: Contract,
     /// Whether any stop request has arrived, and so the engine was cancelled.
     cancelled: bool,
-    /// Whether a stop request other than a hangup has arrived. The next such request stops the run immediately.
+    /// Whether SIGINT or SIGTERM has arrived. The next such request stops the run immediately.
     interrupted: bool,
     mode: Mode,
     adapters: &'a Adapters,
@@ -118,18 +118,21 @@ impl<'a> EventLoop<'a> {
         let is_first = !std::mem::replace(&mut self.cancelled, true);
         let is_from_user = matches!(signal, StopRequest::Interrupt | StopRequest::Terminate);
         let is_repeated = is_from_user && std::mem::replace(&mut self.interrupted, true);
-        if !is_first && !is_repeated {
+        if !is_first && !is_from_user {
             return Ok(None);
         }
         self.observer.notify(
             now,
             RunEvent::Signal {
                 signal,
-                first: is_first,
+                first: !is_repeated,
             },
         );
         if is_first {
             return self.handle_event(Event::Cancel);
+        }
+        if !is_repeated {
+            return Ok(None);
         }
         let in_flight = self.calls.titles();
         self.stop("stopped immediately on request")?;

@@ -62,7 +62,8 @@ pub enum RunEvent<'a> {
     Signal {
         /// The kind of request.
         signal: StopRequest,
-        /// Whether this is the first request.
+        /// Whether running calls may still finish. A user's first signal counts as the first request even after a
+        /// hangup or a restart.
         first: bool,
     },
 }

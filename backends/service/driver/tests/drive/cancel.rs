@@ -106,6 +106,29 @@ fn hangup_and_restart_never_count_as_a_second_signal() {
     }
 }
 
+#[test]
+fn first_signal_after_a_restart_is_reported() {
+    use StopRequest::{Interrupt, Restart};
+    let (dir, world) = (tempdir(), healthy_world());
+    let (sender, signals) = unbounded_channel();
+    let mut reported = Vec::new();
+    let observe = |_, event: RunEvent<'_>| {
+        if let RunEvent::Called(running) = event
+            && running.title() == "create shop/left/1"
+        {
+            sender.send(Restart).unwrap();
+            sender.send(Interrupt).unwrap();
+        }
+        if let RunEvent::Signal { signal, first } = event {
+            reported.push((signal, first));
+        }
+    };
+    let ended = run_driver(dir.path(), &world, Mode::Apply, observe, Some(signals));
+    let ended = ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    assert_eq!(ended.unwrap(), EngineExit::Cancelled);
+    assert_eq!(reported, [(Restart, true), (Interrupt, true)]);
+}
+
 #[tokio::test]
 async fn process_signals_delivers_sigint_and_sigterm() {
     let mut signals = process_signals().unwrap();
