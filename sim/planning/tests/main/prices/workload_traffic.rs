@@ -79,6 +79,22 @@ fn storage_replicates_the_volume_of_each_database_pod() {
 }
 
 #[test]
+fn longhorn_pod_outside_the_storage_domains_sends_to_every_replica() {
+    let price = bank(&flat_tariffs(), |spec| {
+        spec["storage"] = json!({"engine": "longhorn", "replicas": 2, "spread": "provider"});
+        let pools = spec["nodePools"].as_array_mut().expect("a list");
+        let at_hetzner = pools.last_mut().expect("a pool");
+        at_hetzner["taints"] = json!([{"key": "ledger", "effect": "NoSchedule"}]);
+        spec["workloads"][2]["tolerations"] = json!([{"key": "ledger", "operator": "Exists"}]);
+    });
+    // The tainted node stores no replica, so its pod sends 5 MB/s to both: 14,059.8 GB * (0.10 + 0.20 + 2 * 0.01).
+    assert_eq!(
+        traffic(&price.normal, Replication),
+        "56239.2 GB, 4499.14 USD"
+    );
+}
+
+#[test]
 fn workers_that_cannot_store_volumes_send_and_receive_no_replicas() {
     for engine in ["longhorn", "rook-ceph"] {
         let replication = |has_tainted_pool: bool| {
