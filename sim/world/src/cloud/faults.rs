@@ -5,6 +5,7 @@
 use super::limit::{CountedRequests, RequestLimit};
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceSpec;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -330,11 +331,11 @@ impl CloudFaults {
     ) -> Option<RequestLimit> {
         let found = self.strongest(provider, location, |fault| {
             if let CloudFault::Rate { burst, interval } = fault {
-                return Some((interval, burst));
+                return Some((interval, Reverse(burst)));
             }
             None
         });
-        found.map(|(interval, burst)| RequestLimit {
+        found.map(|(interval, Reverse(burst))| RequestLimit {
             counted: CountedRequests::Any,
             burst,
             interval,

@@ -192,6 +192,20 @@ fn rate_fault_limits_requests_until_it_ends() {
 }
 
 #[test]
+fn smaller_burst_applies_if_rate_faults_have_the_same_interval() {
+    for bursts in [[1, 5], [5, 1]] {
+        let mut world = world(6);
+        let interval = Span::from_secs(60);
+        for burst in bursts {
+            inject(&mut world, "lab", CloudFault::Rate { burst, interval });
+        }
+        let machine = machine_at("lab", 1);
+        let allowed = [(); 2].map(|()| world.provider(Verb::Await, &machine).is_ok());
+        assert_eq!(allowed, [true, false], "{bursts:?}");
+    }
+}
+
+#[test]
 fn failed_requests_are_not_executed() {
     let mut world = world(7);
     let fault = inject(&mut world, "htz", CloudFault::Errors { rate: 1.0 });
