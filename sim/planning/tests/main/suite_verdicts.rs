@@ -154,9 +154,14 @@ fn workers_behind_two_nats_need_their_relay_node() {
     let design = design_of(manifest.clone());
     let relay_node = &design.nodes()[design.relay_nodes[0].relay_node];
     let run = run_failure(&manifest, &format!("provider-{}", relay_node.provider));
-    let cause = run.diagnosis.cause.expect("it does not hold").text;
+    let cause = run.diagnosis.cause.expect("it does not hold");
     let relay_pool = design.topology.pool_name(relay_node);
-    assert_contains(&cause, &format!("without their relay node {relay_pool}/1"));
+    assert_contains(
+        &cause.text,
+        &format!("without their relay node {relay_pool}/1"),
+    );
+    let relay_count = format!("spec.nodePools[{}].count", relay_node.pool);
+    assert_eq!(cause.path, Some(relay_count));
     for provider in ["htz", "aws", "gcp"] {
         let is_down = provider_row(&manifest, provider).impact.level() == ImpactLevel::Down;
         assert_eq!(is_down, provider == relay_node.provider, "{provider}");

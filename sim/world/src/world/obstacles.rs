@@ -153,7 +153,7 @@ impl WorldView<'_> {
         let (why, field_path) = match relay_node.map(|relay_node| self.shared.label(relay_node)) {
             Some(relay_node) => (
                 format!(" without their relay node {relay_node}"),
-                self.pool_path(a),
+                self.pool_path(relay_node),
             ),
             None => (String::new(), spec_path("providers")),
         };
