@@ -23,7 +23,7 @@ pub struct Burst {
     /// The autoscaled worker pools.
     pub pools: Vec<BurstPool>,
     /// How many more pods of each workload fit then.
-    pub more: Vec<Option<u64>>,
+    pub more: Vec<u64>,
     /// Pods without a node even then.
     pub pending: usize,
     /// How far the load can grow with these pool sizes.
@@ -66,7 +66,7 @@ pub(super) fn burst(design: &Design) -> Result<Option<Burst>, MeshFull> {
     Ok(Some(Burst {
         pools,
         more: (0..placed.pods.len())
-            .map(|at| Some(more_pods(placed.free_capacity(), at)))
+            .map(|at| more_pods(placed.free_capacity(), at))
             .collect(),
         pending: placed.pending(),
         growth: growth(&largest),

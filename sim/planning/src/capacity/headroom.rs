@@ -36,7 +36,7 @@ pub struct Headroom {
     /// The pod with the most memory that still fits.
     pub largest_by_memory: LargestPod,
     /// How many more pods of each workload fit.
-    pub more: Vec<Option<u64>>,
+    pub more: Vec<u64>,
     /// Workloads with `traffic.perPod` whose pods cannot serve all requests.
     #[serde(rename = "unanswered")]
     pub shortfalls: Vec<TrafficShortfall>,
@@ -171,7 +171,7 @@ pub(super) fn row(
         headroom.pending_cpu_milli += request.pod.0 * pending;
     }
     headroom.more = (0..input.requests.len())
-        .map(|at| Some(more_pods(capacity, at)))
+        .map(|at| more_pods(capacity, at))
         .collect();
     headroom
 }

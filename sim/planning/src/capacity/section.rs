@@ -195,11 +195,10 @@ fn more_pods_table(capacity: &Capacity, rows: &[&Headroom]) -> PageTable {
         let mut cells = vec![TableCell::text(situation(row))];
         cells.extend(row.more.iter().map(|more| {
             match more {
-                Some(0) => TableCell::figure(0.0, "none")
+                0 => TableCell::figure(0.0, "none")
                     .toned(Tone::Warn)
                     .in_unit("pods"),
-                Some(pods) => TableCell::figure(*pods as f64, pods.to_string()).in_unit("pods"),
-                None => TableCell::text("any number: it requests nothing"),
+                pods => TableCell::figure(*pods as f64, pods.to_string()).in_unit("pods"),
             }
         }));
         table.push(cells);

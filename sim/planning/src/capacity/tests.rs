@@ -38,13 +38,13 @@ fn headroom_counts_whole_pods() {
     let capacity = capacity_of(&web(4, &json!({})));
     let now = row(&capacity, "");
     // Three pods fit on each of three nodes, although 10.8 cores in total would be enough for ten.
-    assert_eq!((now.packing, now.more[0]), (PackingResult::Yes, Some(5)));
+    assert_eq!((now.packing, now.more[0]), (PackingResult::Yes, 5));
     assert_eq!((now.cpu_milli, now.free_cpu_milli), (10_800, 6_800));
     assert_eq!(now.largest_by_cpu.cpu_milli, 2_600);
     let b_only = row(&capacity, "a");
     assert_eq!(b_only.packing, PackingResult::No(1));
-    assert_eq!((b_only.more[0], b_only.pending_cpu_milli), (Some(0), 1_000));
-    assert_eq!(row(&capacity, "b").more[0], Some(2));
+    assert_eq!((b_only.more[0], b_only.pending_cpu_milli), (0, 1_000));
+    assert_eq!(row(&capacity, "b").more[0], 2);
     assert!(capacity.burst.is_none());
 }
 
@@ -52,13 +52,13 @@ fn headroom_counts_whole_pods() {
 fn headroom_under_a_strict_spread() {
     let capacity = capacity_of(&web(2, &json!({"spread": {"across": "provider"}})));
     // Three pods fit at `b`, so the spread allows four at `a`.
-    assert_eq!(row(&capacity, "").more[0], Some(5));
+    assert_eq!(row(&capacity, "").more[0], 5);
     let capacity = capacity_of(&web(
         6,
         &json!({"spread": {"across": "provider", "maxSkew": 2}}),
     ));
-    assert_eq!(row(&capacity, "").more[0], Some(2));
-    assert_eq!(row(&capacity, "b").more[0], Some(0), "six at `a`, alone");
+    assert_eq!(row(&capacity, "").more[0], 2);
+    assert_eq!(row(&capacity, "b").more[0], 0, "six at `a`, alone");
 }
 
 #[test]
@@ -93,11 +93,7 @@ fn growth_ends_at_the_first_pending_pod() {
         idle.growth[0].factor_percent,
         GrowthLimit::Beyond(FACTOR_MAX_PERCENT)
     );
-    assert_eq!(
-        idle.headroom[0].more,
-        [Some(3 * 107 - 1)],
-        "the limit of pods"
-    );
+    assert_eq!(idle.headroom[0].more, [3 * 107 - 1], "the limit of pods");
 }
 
 #[test]
@@ -113,7 +109,7 @@ fn burst_adds_growing_pools() {
     let capacity = capacity(&design).expect("room");
     assert_eq!(capacity.headroom[0].packing, PackingResult::No(3));
     let burst = capacity.burst.as_ref().expect("a pool grows");
-    assert_eq!((burst.pending, burst.more[0]), (0, Some(3)));
+    assert_eq!((burst.pending, burst.more[0]), (0, 3));
     let pool = &burst.pools[0];
     assert_eq!((pool.nodes, pool.cpu_milli), (2, 7_200));
     // 22 s to create the machine, 90 to prepare it, 3 + 3 + 1 + 1 + 15 for the other steps, 7 to become Ready.

@@ -70,8 +70,8 @@ impl<'a> NodeLosses<'a> {
                 for (workload, more) in row.more.iter_mut().enumerate() {
                     let request = &placement.input.requests[workload];
                     if request.strict_spread.is_some() {
-                        *more = Some(more_pods(capacity, workload));
-                    } else if let Some(more) = more {
+                        *more = more_pods(capacity, workload);
+                    } else {
                         for at in &changed {
                             let before = placement.free_capacity().capacity_for(workload, *at);
                             *more = *more - before + capacity.capacity_for(workload, *at);
