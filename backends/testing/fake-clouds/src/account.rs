@@ -66,11 +66,15 @@ pub(crate) enum MachineShortage {
     SoldOut(Option<String>),
 }
 
+/// Returns how many machines a range has room for. The network address, the gateway and the broadcast address are
+/// reserved.
+pub(crate) fn address_count(range: Ipv4Net) -> u64 {
+    (1_u64 << (32 - range.prefix_len())) - 3
+}
+
 /// Returns the nth machine address of a range. After the last address, it wraps around to the first.
 pub(crate) fn nth_address(range: Ipv4Net, nth: u64) -> Ipv4Addr {
-    // Exclude the network address, the gateway and the broadcast address.
-    let count = (1_u64 << (32 - range.prefix_len())) - 3;
-    Ipv4Addr::from(u32::from(range.network()) + 2 + (nth % count) as u32)
+    Ipv4Addr::from(u32::from(range.network()) + 2 + (nth % address_count(range)) as u32)
 }
 
 /// Returns whether a rate limit counts requests with this method. Limits on DNS record requests never apply here.

@@ -250,10 +250,9 @@ impl JsonVendor for FakeOci {
             "services" => "20190729",
             _ => "20160918",
         };
-        let rest = parts[2..]
-            .iter()
-            .copied()
-            .chain(request.parameter("action"));
+        let is_power_request = request.method == "POST" && matches!(parts[2..], ["instances", _]);
+        let action = request.parameter("action").filter(|_| is_power_request);
+        let rest = parts[2..].iter().copied().chain(action);
         (parts[1] == version).then(|| format!("/{}", Vec::from_iter(rest).join("/")))
     }
 
@@ -350,5 +349,30 @@ impl JsonVendor for FakeOci {
         let mut record = instance.clone();
         record.body[STATE] = "TERMINATED".into();
         self.terminated.push(record);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_path_of_a_power_request_gets_the_action() {
+        for (method, path, expected) in [
+            ("POST", "/instances/a", "/instances/a/STOP"),
+            ("GET", "/instances/a", "/instances/a"),
+            ("POST", "/instances", "/instances"),
+            ("POST", "/volumes/a", "/volumes/a"),
+        ] {
+            let request = VendorRequest {
+                method: method.to_owned(),
+                path: format!("/eu-frankfurt-1/20160918{path}"),
+                query: vec![("action".to_owned(), "STOP".to_owned())],
+                headers: BTreeMap::new(),
+                body: Vec::new(),
+            };
+            let found = FakeOci::default().path_of(&request);
+            assert_eq!(found.as_deref(), Some(expected), "{method} {path}");
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Routes requests to their handlers by method and path.
 
 use super::refusal;
-use super::store::{GoogleKind, GoogleObject, HOST_PATH, HOST_PROJECT, KINDS};
+use super::store::{GoogleKind, GoogleObject, HOST_PATH, HOST_PROJECT, KINDS, store_path};
 use super::{FakeGoogle, catalog, listing};
 use crate::account::VendorContext;
 use crate::wire::{VendorRequest, VendorResponse, VendorResult};
@@ -155,6 +155,11 @@ impl FakeGoogle {
         let is_in_host = |path: &Value| path.as_str().is_some_and(|it| it.contains(HOST_PATH));
         let is_host_request = context.request.path.starts_with(HOST_PATH);
         items.retain(|it| is_in_host(&it["selfLink"]) == is_host_request);
+        // The account adds the recently deleted objects of all scopes.
+        let prefix = format!("{scope}/");
+        items.retain(|it| {
+            store_path(it["selfLink"].as_str().unwrap_or_default()).starts_with(&prefix)
+        });
         items
     }
 

@@ -3,6 +3,8 @@
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
 use crate::{CloudVendor, FakeCloudSettings};
+use quorate_manifest::time::Span;
+use quorate_manifest::units::Duration;
 use serde_json::{Value, json};
 
 const NETWORKS: &str = "/projects/lab/global/networks";
@@ -167,4 +169,22 @@ fn invalid_requests_are_refused() {
     let (_, response) = project.request("DELETE", &format!("{NETWORKS}/net"), &Value::Null);
     let reason = &response["error"]["errors"][0]["reason"];
     assert_eq!(reason, "resourceInUseByAnotherResource");
+}
+
+#[test]
+fn a_deleted_instance_stays_listed_only_in_its_zone() {
+    let mut project = project_with_subnet();
+    let operation = start_operation(&mut project, INSTANCES, &instance("a"));
+    wait_for(&mut project, &operation);
+    project.inject(VendorFault {
+        lag: Some(Duration(Span::from_secs(1_000_000))),
+        ..VendorFault::new(VendorFaultVerb::StaleList)
+    });
+    let instance_path = format!("{INSTANCES}/a");
+    assert_eq!(project.status("DELETE", &instance_path), 200);
+    project.wait(600);
+    assert_eq!(project.status("GET", &instance_path), 404);
+    assert_eq!(project.get(INSTANCES)["items"][0]["name"], "a");
+    let other_zone = project.get("/projects/lab/zones/europe-west3-b/instances");
+    assert_eq!(other_zone["items"], Value::Null);
 }

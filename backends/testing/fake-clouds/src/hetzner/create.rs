@@ -48,6 +48,9 @@ impl FakeHetzner {
         let fields = HetznerFields::read(&context.request.body)?;
         let order = self.parse_order(context, &fields)?;
         self.check_availability(context, &order)?;
+        if order.ipv4 == Some(PrimaryIpChoice::NewV4) {
+            self.check_ipv4_available()?;
+        }
         let id = self.insert_server(context, &order)?;
         let (action, next) = self.start_build(context, id, &order);
         let next = next.into_iter().map(|id| self.action_json(context.now, id));

@@ -2,7 +2,7 @@
 
 use super::catalog::is_network_zone;
 use super::refusal::{self, HetznerFields};
-use super::store::{HetznerEffect, HetznerKind, HetznerNetwork, HetznerSubnet};
+use super::store::{HetznerEffect, HetznerKind, HetznerNetwork, HetznerObject, HetznerSubnet};
 use super::{FakeHetzner, VendorContext, labels};
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use ipnet::Ipv4Net;
@@ -122,7 +122,7 @@ impl FakeHetzner {
         let (subnets, routes) = (fields.objects("subnets")?, fields.objects("routes")?);
         self.check_name_unused(HetznerKind::Network, &name, None)?;
         let mut network = HetznerNetwork {
-            base: self.new_object(context, "network", name, labels),
+            base: HetznerObject::default(),
             block,
             subnets: Vec::new(),
             routes: Vec::new(),
@@ -136,6 +136,8 @@ impl FakeHetzner {
             let route = network.parse_route(route)?;
             network.routes.push(route);
         }
+        // This counts as a creation, so it follows all checks.
+        network.base = self.new_object(context, "network", name, labels);
         let id = network.base.id;
         let body = self.network_json(&network);
         self.store.networks.insert(id, network);

@@ -7,6 +7,7 @@ use super::reference::resolve;
 use super::refusal::{self, HetznerFields};
 use super::store::{HetznerAddress, HetznerEffect, HetznerKind, HetznerStatus, PrimaryIp};
 use super::{FakeHetzner, VendorContext, labels};
+use crate::account::address_count;
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
@@ -129,7 +130,19 @@ impl FakeHetzner {
         Some(id)
     }
 
-    /// Allocates the next free address. An address is reused as late as possible.
+    /// Refuses a request for a new IPv4 address if the account's range is used up.
+    pub(super) fn check_ipv4_available(&self) -> VendorResult<()> {
+        let all = self.store.primary_ips.values();
+        let used = all
+            .filter(|it| matches!(it.ip, HetznerAddress::V4(_)))
+            .count() as u64;
+        if used >= address_count(self.account.public_range) {
+            return Err(refusal::limit_exceeded("primary_ip"));
+        }
+        Ok(())
+    }
+
+    /// Allocates the next free address, which must exist. An address is reused as late as possible.
     fn allocate_address(&mut self, is_v4: bool) -> HetznerAddress {
         loop {
             let count = &mut self.store.address_counts[usize::from(is_v4)];
@@ -171,6 +184,9 @@ impl FakeHetzner {
         let auto_delete = fields.flag("auto_delete", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
         self.check_name_unused(HetznerKind::PrimaryIp, &name, None)?;
+        if is_v4 {
+            self.check_ipv4_available()?;
+        }
         let ip = self.allocate_address(is_v4);
         let base = self.new_object(context, "primary_ip", name, labels);
         let id = base.id;

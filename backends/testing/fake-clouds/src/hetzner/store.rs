@@ -114,7 +114,7 @@ impl HetznerKind {
 }
 
 /// The fields that all kinds of objects have.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct HetznerObject {
     pub(super) id: u64,
     pub(super) name: String,

@@ -173,6 +173,35 @@ fn create_network_refuses_invalid_ranges() {
 }
 
 #[test]
+fn a_refused_network_does_not_count_as_created() {
+    let mut project = VendorTestAccount::new();
+    let body = json!({"name": "n", "ip_range": "10.0.0.0/16", "subnets": [
+        {"type": "cloud", "network_zone": "mars"}]});
+    assert_eq!(project.request("POST", "/networks", &body).0, 422);
+    assert!(project.cloud.account().creation_counts().is_empty());
+}
+
+#[test]
+fn a_full_address_range_refuses_new_ipv4_addresses() {
+    let mut project = VendorTestAccount::with(&FakeCloudSettings {
+        addresses: "127.16.0.0/30".parse().expect("a range"),
+        ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
+    });
+    project.create_server("first");
+    let address = json!({"name": "ip", "type": "ipv4", "location": "fsn1"});
+    for (path, body) in [("/servers", server("a")), ("/primary_ips", address)] {
+        let (status, response) = project.request("POST", path, &body);
+        assert_eq!(
+            (status, code(&response)),
+            (403, "resource_limit_exceeded"),
+            "{path}"
+        );
+    }
+    let only_ipv6 = server_with("public_net", json!({"enable_ipv4": false}));
+    project.create("/servers", &only_ipv6);
+}
+
+#[test]
 fn network_actions_run_one_at_a_time() {
     let mut project = VendorTestAccount::new();
     let network = project.create_network();
