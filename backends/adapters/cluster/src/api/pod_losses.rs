@@ -1,6 +1,6 @@
 //! Finds the pods that lose work or data when they are evicted.
 
-use super::pod_state::{is_evictable, is_terminating};
+use super::pod_state::{is_evictable, is_sidecar, is_terminating};
 use crate::names::machine_of_node;
 use k8s_openapi::api::core::v1::{Pod, PodSpec, Volume};
 use kube::ResourceExt as _;
@@ -69,12 +69,10 @@ fn volume_loss(pod: &Pod, spec: &PodSpec, volume: &Volume) -> Option<PodLoss> {
     if is_disposable_volume(pod.annotations(), &volume.name) {
         return None;
     }
-    // Sidecar containers are listed among the init containers.
-    let containers = spec
-        .init_containers
-        .iter()
-        .flatten()
-        .chain(&spec.containers);
+    // Regular init containers run again in the replacement pod, so what they write is not lost.
+    let init_containers = spec.init_containers.iter().flatten();
+    let sidecars = init_containers.filter(|it| is_sidecar(it));
+    let containers = sidecars.chain(&spec.containers);
     let mounts = containers.flat_map(|it| it.volume_mounts.iter().flatten());
     let mut writable = mounts.filter(|it| it.name == volume.name && it.read_only != Some(true));
     if let Some(host) = &volume.host_path {
@@ -146,20 +144,17 @@ mod tests {
     }
 
     #[test]
-    fn volume_that_only_an_init_or_sidecar_container_writes_is_a_loss() {
+    fn volume_that_only_a_sidecar_container_writes_is_a_loss() {
         for (loss, volume) in [
             (PodLoss::HostPath, json!({"hostPath": {"path": "/srv"}})),
             (PodLoss::EmptyDir, json!({"emptyDir": {}})),
         ] {
-            for restart_policy in [None, Some("Always")] {
-                let mut pod = pod(volume.clone());
-                let mounts = pod["spec"]["containers"][0]["volumeMounts"].take();
-                pod["spec"]["initContainers"] =
-                    json!([{"name": "b", "restartPolicy": restart_policy, "volumeMounts": mounts}]);
-                assert_eq!(found(&pod), [(loss, "web/a".to_owned())], "{pod}");
-                let read_only = "/spec/initContainers/0/volumeMounts/0/readOnly";
-                assert_eq!(found(&with(&pod, read_only, json!(true))), []);
-            }
+            let mut pod = pod(volume);
+            let mounts = pod["spec"]["containers"][0]["volumeMounts"].take();
+            pod["spec"]["initContainers"] = json!([{"name": "b", "volumeMounts": mounts}]);
+            assert_eq!(found(&pod), []);
+            pod["spec"]["initContainers"][0]["restartPolicy"] = json!("Always");
+            assert_eq!(found(&pod), [(loss, "web/a".to_owned())]);
         }
     }
 

@@ -65,6 +65,11 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
     conditions.any(|it| it.type_ == "Ready" && it.status == "True")
 }
 
+/// Whether an init container keeps running beside the app containers.
+pub(super) fn is_sidecar(init_container: &Container) -> bool {
+    init_container.restart_policy.as_deref() == Some("Always")
+}
+
 /// A pod's effective request for one resource, including its overhead, in thousandths.
 pub(super) fn pod_requests(spec: &PodSpec, resource: &str) -> u128 {
     let request_of = |container: &Container| {
@@ -73,9 +78,11 @@ pub(super) fn pod_requests(spec: &PodSpec, resource: &str) -> u128 {
         requests.and_then(|all| all.get(resource)).map_or(0, milli)
     };
     let init = spec.init_containers.iter().flatten();
-    let init = init.map(|it| match it.restart_policy.as_deref() {
-        Some("Always") => (ContainerLifetime::Pod, request_of(it)),
-        _ => (ContainerLifetime::Init, request_of(it)),
+    let init = init.map(|it| {
+        if is_sidecar(it) {
+            return (ContainerLifetime::Pod, request_of(it));
+        }
+        (ContainerLifetime::Init, request_of(it))
     });
     let main = spec
         .containers
