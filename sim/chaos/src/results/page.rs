@@ -136,7 +136,7 @@ fn run_blocks(suite: &ScenarioRuns, run: &RunOutcome, id: &str) -> Vec<PageBlock
         let count = count_text(run.parameters.len(), "parameter");
         let table = PageBlock::Table(parameters(run, id));
         blocks.push(PageBlock::Details(
-            format!("Drawn at random: {count}"),
+            format!("Values in this run: {count}"),
             vec![table],
         ));
     }
