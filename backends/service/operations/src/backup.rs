@@ -63,7 +63,7 @@ impl EtcdBackups {
         messages: Messages,
     ) -> Result<Self, SnapshotError> {
         let url = BucketUrl::parse(&settings.to)?;
-        state::warn_if_unencrypted(&settings.to, messages);
+        state::warn_about_endpoint(&settings.to, messages);
 
         Ok(Self {
             bucket: BackupBucket::open(&url, cluster)?,

@@ -49,10 +49,19 @@ pub fn uid_at(location: &Path) -> Option<u64> {
     JournalState::replay(&store.journal().ok()?).uid
 }
 
-/// Warns if `location` is a bucket with an unencrypted endpoint.
-pub fn warn_if_unencrypted(location: impl AsRef<Path>, messages: Messages) {
-    let location = BucketUrl::parse(&location.as_ref().to_string_lossy()).ok();
-    if let Some(endpoint) = location.and_then(|location| location.unencrypted_endpoint()) {
+/// Warns if `location` is a bucket whose endpoint is unencrypted, or is not used as it is written.
+pub fn warn_about_endpoint(location: impl AsRef<Path>, messages: Messages) {
+    let Ok(location) = BucketUrl::parse(&location.as_ref().to_string_lossy()) else {
+        return;
+    };
+    if let Some(endpoint) = location.shortened_endpoint() {
+        messages.write(&format!(
+            "warning: the bucket's endpoint does not end with `/`, so its last path segment is \
+             ignored\n  fix: use {} to keep this location, or append `/` if nothing is stored yet\n",
+            plain(&endpoint)
+        ));
+    }
+    if let Some(endpoint) = location.unencrypted_endpoint() {
         messages.write(&format!(
             "warning: signed requests to {} are not encrypted, so others can replay them\n  fix: \
              use `https://`\n",
@@ -69,7 +78,7 @@ pub fn open_state(
     command: &str,
     messages: Messages,
 ) -> Result<StateStore, StoreError> {
-    warn_if_unencrypted(location, messages);
+    warn_about_endpoint(location, messages);
     let (opened, waiting) = mpsc::channel::<()>();
     if BucketUrl::is_bucket_path(location) {
         let location_text = location.display().to_string();

@@ -50,7 +50,7 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
         health_checks: None,
         access: None,
     };
-    state::warn_if_unencrypted(&standby.location, messages);
+    state::warn_about_endpoint(&standby.location, messages);
     // The active service may run on this computer, and occupy the port until it exits.
     let mut listen_result = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
     if let (Ok(address), true) = (&listen_result, BucketUrl::is_bucket_path(&standby.location)) {

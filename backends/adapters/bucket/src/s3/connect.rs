@@ -35,11 +35,7 @@ impl S3Bucket {
         let region = url.region.clone().or(region);
         let region = region.or_else(|| user.first_var(&REGION_VARS));
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
-        let endpoint = url
-            .endpoint
-            .clone()
-            .or_else(|| user.first_var(&ENDPOINT_VARS));
-        Self::new(url, endpoint.as_deref(), region, key)
+        Self::new(url, url.endpoint_for(user).as_deref(), region, key)
     }
 
     /// Creates the client. Without an endpoint, uses the AWS endpoint of the region.
@@ -86,6 +82,20 @@ impl BucketUrl {
     pub fn unencrypted_endpoint(&self) -> Option<String> {
         let endpoint = UserEnvironment::of_process().first_var(&ENDPOINT_VARS);
         endpoint.filter(|endpoint| self.endpoint.is_none() && is_unencrypted(endpoint))
+    }
+
+    /// Returns the endpoint that requests really use, if that lacks the last path segment of the configured one.
+    /// Keeping the segment would move existing states, so it only causes a warning.
+    #[must_use]
+    pub fn shortened_endpoint(&self) -> Option<String> {
+        let configured = Url::parse(&self.endpoint_for(&UserEnvironment::of_process())?).ok()?;
+        let used = configured.join("./").ok()?;
+        (used.path() != configured.path()).then(|| used.into())
+    }
+
+    fn endpoint_for(&self, user: &UserEnvironment) -> Option<String> {
+        let endpoint = self.endpoint.clone();
+        endpoint.or_else(|| user.first_var(&ENDPOINT_VARS))
     }
 }
 
@@ -226,6 +236,22 @@ printf '{"Version": 1, "AccessKeyId": "%s", "SecretAccessKey": "a", "Expiration"
         wait_until("the key is given up", || id().is_none());
         let error = bucket.get("a").await.unwrap_err().to_string();
         assert!(error.contains("profile `default`"), "{error}");
+    }
+
+    #[test]
+    fn shortened_endpoint_is_the_one_that_requests_use() {
+        for (path, shortened, bucket) in [
+            ("", None, "/b/"),
+            ("/s3/", None, "/s3/b/"),
+            ("/s3", Some("https://own.test/"), "/b/"),
+            ("/v1/s3", Some("https://own.test/v1/"), "/v1/b/"),
+        ] {
+            let location = format!("s3://b?endpoint=https://own.test{path}");
+            let url = BucketUrl::parse(&location).unwrap();
+            assert_eq!(url.shortened_endpoint().as_deref(), shortened);
+            let used = describe(&location, &[]).unwrap();
+            assert!(used.ends_with(&format!("own.test{bucket}")), "{used}");
+        }
     }
 
     #[test]
