@@ -160,9 +160,12 @@ fn main() -> Result<(), String> {
             simulated_s / best
         );
     }
-    println!(
-        "runs: {runs}, goal: {GOAL_SPEEDUP:.0} times real time, hash {:016x}",
-        first.hash
-    );
+    println!("runs: {runs}, hash {:016x}", first.hash);
+    if !quick {
+        let cpu_s = median(samples.iter().map(|sample| sample.cpu_s).collect());
+        let is_kept = simulated_s / cpu_s >= GOAL_SPEEDUP;
+        let verdict = if is_kept { "kept" } else { "MISSED" };
+        println!("goal, {GOAL_SPEEDUP:.0} times real time on the core: {verdict}");
+    }
     Ok(())
 }
