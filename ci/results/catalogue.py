@@ -80,8 +80,8 @@ def script(name: str, command: str, minutes: int, code: tuple[str, ...], proves:
     return Entry(name, name, command, proves, minutes, code, manual=manual)
 
 
-def bench(name: str, minutes: int, code: tuple[str, ...], measures: str) -> Entry:
-    return Entry(f"bench-{name}", f"bench-{name}", f"bench/run {name}", measures, minutes, code)
+def bench(name: str, minutes: int, code: tuple[str, ...], measures: str, *, variables: str = "") -> Entry:
+    return Entry(f"bench-{name}", f"bench-{name}", f"{variables} bench/run {name}".lstrip(), measures, minutes, code)
 
 
 ENTRIES = [
@@ -169,7 +169,8 @@ ENTRIES = [
     bench("create", 20, PROVISIONING, "The time to create a cluster, compared with a kubeadm script"),
     bench("clouds", 6, CLOUDS, "The time to create 100 machines, compared with the vendors' limits"),
     bench("failover", 30, PROVISIONING, "Failed requests in a provider outage, with and without failover"),
-    bench("endpoints", 20, ("backends/agents/node",), "The time to remove a third of 900 and 5,000 pods from their Services"),
+    bench("endpoints", 20, ("backends/agents/node",), "The time to remove a third of 900 and 5,000 pods from their Services",
+          variables=INIT_RELEASE),
     bench("mesh", 6, ("backends/agents/mesh",), "The mesh agent's throughput, compared with wireguard-go"),
     bench("dns", 2, ("backends/agents/name-server",), "The name server's query rate, compared with Knot and NSD"),
     bench("plan", 1, ("engine/reconcile",), "The time to plan 100 to 10,000 nodes"),
