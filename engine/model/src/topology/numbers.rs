@@ -22,23 +22,44 @@ pub(super) fn numbers(
     };
     let (retired, gone) = (numbers_in(&inputs.retired), numbers_in(&inputs.gone));
     let mut kept_numbers = &numbers_in(&inputs.existing) - &retired;
+    // The number of machines that each zone has in a new pool.
+    let mut shares: BTreeMap<_, i64> = BTreeMap::new();
+    (1..=size).for_each(|number| *shares.entry(zone(number)).or_default() += 1);
     // The number of machines that each zone is missing; negative if it has too many.
-    let mut deficits: BTreeMap<_, i64> = BTreeMap::new();
-    (1..=size).for_each(|number| *deficits.entry(zone(number)).or_default() += 1);
+    let mut deficits = shares.clone();
     (kept_numbers.iter()).for_each(|number| *deficits.entry(zone(*number)).or_default() -= 1);
 
     // Three passes drop machines, highest number first. The first drops the machines in `gone` from zones with a
-    // surplus. Only while the pool is still too large, the second drops the other machines in `gone`, and the third
-    // drops any machine from a zone with a surplus.
-    for (only_gone, only_surplus) in [(true, true), (true, false), (false, true)] {
-        for number in kept_numbers.clone().into_iter().rev() {
-            let deficit = deficits.entry(zone(number)).or_default();
-            let is_candidate =
-                (!only_gone || gone.contains(&number)) && (!only_surplus || *deficit < 0);
-            if is_candidate && (kept_numbers.len() > size as usize || (only_gone && only_surplus)) {
-                kept_numbers.remove(&number);
-                *deficit += 1;
-            }
+    // surplus.
+    let gone = || gone.iter().rev().copied();
+    for number in gone() {
+        let deficit = deficits.entry(zone(number)).or_default();
+        if *deficit < 0 && kept_numbers.remove(&number) {
+            *deficit += 1;
+        }
+    }
+    // The second drops another machine in `gone` if a zone with a surplus can take over its share, so that the pool
+    // stays as even. A zone never loses its last machine this way unless another zone gets its first.
+    for number in gone() {
+        let share_of = |zone| shares.get(&zone).copied().unwrap_or(0);
+        let mut surplus_zones = deficits.iter().filter(|(_, deficit)| **deficit < 0);
+        let receiver = surplus_zones.find(|(it, _)| share_of(**it) < share_of(zone(number)));
+        if let Some((&receiver, _)) = receiver
+            && kept_numbers.len() > size as usize
+            && deficits[&zone(number)] == 0
+            && kept_numbers.remove(&number)
+        {
+            *shares.entry(zone(number)).or_default() -= 1;
+            *shares.entry(receiver).or_default() += 1;
+            *deficits.entry(receiver).or_default() += 1;
+        }
+    }
+    // The third drops any machine from a zone with a surplus.
+    for number in kept_numbers.clone().into_iter().rev() {
+        let deficit = deficits.entry(zone(number)).or_default();
+        if *deficit < 0 && kept_numbers.len() > size as usize {
+            kept_numbers.remove(&number);
+            *deficit += 1;
         }
     }
     let free_numbers =
@@ -66,7 +87,7 @@ mod tests {
         };
         let zone = |number: u32| Some(["c", "a", "b"][number as usize % 3]);
         // Columns: size, then existing, retired, gone and expected numbers.
-        let cases: [(u32, [&[u32]; 4]); 10] = [
+        let cases: [(u32, [&[u32]; 4]); 14] = [
             (3, [&[], &[], &[], &[1, 2, 3]]),
             (3, [&[1, 2, 3], &[1, 2, 3], &[], &[4, 5, 6]]),
             (4, [&[1, 2, 3, 4], &[1, 2, 3, 4], &[], &[5, 6, 7, 10]]),
@@ -76,6 +97,11 @@ mod tests {
             (3, [&[1, 4, 5, 6], &[], &[1], &[4, 5, 6]]),
             (3, [&[1, 4, 5, 6], &[], &[1, 5], &[4, 5, 6]]),
             (3, [&[1, 3, 6], &[], &[6], &[1, 3, 2]]),
+            // A lost machine is created again if its zone would otherwise have too few.
+            (3, [&[1, 2, 3, 4], &[], &[2], &[1, 2, 3]]),
+            (3, [&[1, 2, 3, 4, 5], &[], &[3], &[1, 2, 3]]),
+            (5, [&[1, 2, 3, 4, 5, 6], &[], &[2], &[1, 3, 4, 5, 6]]),
+            (2, [&[1, 2, 3], &[], &[1], &[2, 3]]),
             // No machine is replaced just to even out the zones.
             (3, [&[1, 4, 5], &[], &[], &[1, 4, 5]]),
         ];

@@ -84,6 +84,16 @@ fn half_of_the_workers_are_removed_one_at_a_time() {
 }
 
 #[test]
+fn scale_down_keeps_the_zone_of_a_lost_worker() {
+    let phases = "{name: p, for: 2h, until: converged, faults: [{do: node.destroy, where: {name: workers/2}}],
+                   changes: [{upgrade: 1.35.3}, {resize: {pool: workers, nodes: 3}}]}";
+    let mut manifest = cluster(&[]);
+    manifest.spec.node_pools[1].count = Some(4);
+    let run = simulate(manifest, phases, "{measure: lost-writes, atMost: 0}");
+    assert_eq!(count(&run, "create workers/2 "), 1);
+}
+
+#[test]
 fn replacements_of_lost_workers_get_the_replicas_again() {
     let lose = |number: u32| {
         format!(
