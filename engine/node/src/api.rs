@@ -132,6 +132,19 @@ impl StoredComponent {
 }
 
 impl StoredConfig {
+    /// Returns the names of the files in [`paths::SERVER_FILES`] that the flags of an API server refer to.
+    pub(crate) fn server_file_names(&self) -> Vec<&str> {
+        let values = match &self.api_server.arguments {
+            None => Vec::new(),
+            Some(StoredArguments::List(all)) => all.iter().map(|it| &it.value).collect(),
+            Some(StoredArguments::Map(all)) => all.values().collect(),
+        };
+        let names = values.into_iter();
+        names
+            .filter_map(|it| it.strip_prefix(paths::SERVER_FILES)?.strip_prefix('/'))
+            .collect()
+    }
+
     /// Returns the SANs of the API servers' certificates.
     pub(crate) fn cert_sans(&self) -> &[String] {
         &self.api_server.names

@@ -72,6 +72,9 @@ pub struct JoinCredentials {
     pub certificate_key: Option<String>,
     /// The files that API servers read; for control planes only.
     pub files: Vec<ServerFile>,
+    /// The names of the files that kubeadm's configuration refers to, but that the issuing node does not have. While
+    /// settings change, that configuration is newer than some control plane nodes.
+    pub missing_files: Vec<String>,
 }
 
 impl fmt::Debug for JoinCredentials {

@@ -41,7 +41,7 @@ pub async fn create_join_credentials(
         let why = "the API server on this machine is not ready";
         return node.fail(ErrorClass::Retryable, why);
     }
-    let (mut certificate_key, mut files) = (None, Vec::new());
+    let (mut certificate_key, mut files, mut missing_files) = (None, Vec::new(), Vec::new());
     if role == NodeRole::ControlPlane {
         let stored = api::stored_config(&mut node).await?;
         let bytes = encryption::random_bytes(&mut node).await?;
@@ -56,6 +56,9 @@ pub async fn create_join_credentials(
         upload.at(&node, api::LOCAL_URL)?.run(&mut node).await?;
         certificate_key = Some(key);
         files = server_files(&mut node).await?;
+        let names = stored.server_file_names().into_iter();
+        let missing = names.filter(|name| files.iter().all(|file| file.name != *name));
+        missing_files = missing.map(str::to_owned).collect();
         if stored.uses_signer_file() {
             let signer = pem::first(node.files().trimmed_text(paths::CA));
             files.push(ServerFile::new(join::SIGNER_FILE, signer));
@@ -67,8 +70,18 @@ pub async fn create_join_credentials(
         ca_cert_hash,
         certificate_key,
         files,
+        missing_files,
     })
     .await
+}
+
+/// Reads the files of the API server on a control plane node, including the encryption keys.
+pub(crate) async fn read_server_files(
+    mut node: NodeSession<'_>,
+) -> NodeResult<Finished<Vec<ServerFile>>> {
+    node.start_without_facts("read the API server's files");
+    let files = server_files(&mut node).await?;
+    node.finish(files).await
 }
 
 async fn server_files(node: &mut NodeSession<'_>) -> NodeResult<Vec<ServerFile>> {

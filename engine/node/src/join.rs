@@ -159,7 +159,7 @@ async fn run_kubeadm(
     kubelet::select_release(node).await?;
     node.write(paths::PROGRESS_MARKER, format!("{STARTED}\n"));
     if role == NodeRole::ControlPlane {
-        // The files from the node that issued the credentials match kubeadm's configuration in the cluster.
+        // The credentials have the files that kubeadm's configuration in the cluster refers to.
         let received = credentials.files.iter().cloned();
         let (signer, mut files): (Vec<_>, Vec<_>) = received.partition(|it| it.name == SIGNER_FILE);
         files.extend(

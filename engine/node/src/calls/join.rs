@@ -1,8 +1,9 @@
 //! Joins machines to the cluster: with which credentials, and through which control plane.
 
+use super::keys::new_key_file;
 use super::{CHANGE_TIMEOUT, ClusterStep, JOIN_TIMEOUT, NodeCall, SHORT_TIMEOUT};
-use crate::config::{JoinCredentials, NodeRegistration};
-use crate::credentials::create_join_credentials;
+use crate::config::{JoinCredentials, KEY_FILE, KubeadmConfig, NodeRegistration, ServerFile};
+use crate::credentials::{create_join_credentials, read_server_files};
 use crate::join::{JoinState, join, join_state};
 use crate::node::{NodeResult, NodeRole, NodeSession, node_name};
 use quorate_manifest::manifest::Role;
@@ -21,7 +22,10 @@ impl NodeCall<'_> {
             self.remove_old_member(&members).await?;
             another_join_follows = members.len() as u64 + 1 < self.desired_members();
             self.cluster.step(ClusterStep::SnapshotBeforeJoin).await?;
-            credentials = Some(self.join_credentials(role).await?);
+            let mut issued = self.join_credentials(role).await?;
+            let missing_files = self.find_files(&issued.missing_files, &members).await?;
+            issued.files.extend(missing_files);
+            credentials = Some(issued);
         }
         let metadata = self.initial_metadata();
         let (registration, fingerprint) =
@@ -31,6 +35,38 @@ impl NodeCall<'_> {
         self.run_kubeadm_join(node, &registration, credentials, Some(fingerprint))
             .await?;
         Ok(Reply::Done)
+    }
+
+    /// Returns the named files, without which the new API server would never start. They come from the manifest, or
+    /// from a control plane node that already has the settings in kubeadm's configuration.
+    async fn find_files(
+        &self,
+        names: &[String],
+        members: &[MemberView],
+    ) -> NodeResult<Vec<ServerFile>> {
+        let mut known = KubeadmConfig::of(self.manifest)?.server_files();
+        let mut others = (members.iter()).filter(|it| it.started && it.machine != self.machine);
+        let mut found = Vec::new();
+        for name in names {
+            while known.iter().all(|file| file.name != *name)
+                && let Some(other) = others.next()
+            {
+                let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
+                known.extend(Box::pin(read_server_files(node)).await?.value);
+            }
+            let file = known.iter().find(|file| file.name == *name).cloned();
+            // No Secret is encrypted yet, because the issuing node has no keys.
+            let file = file.or_else(|| (name == KEY_FILE).then(new_key_file));
+            found.push(file.ok_or_else(|| {
+                let message = format!(
+                    "{}: kubeadm's configuration refers to the file {name}, which no control plane \
+                     node has: apply the previous `apiServer` settings again",
+                    self.machine
+                );
+                ApiError::new(ErrorClass::Invalid, message)
+            })?);
+        }
+        Ok(found)
     }
 
     fn desired_members(&self) -> u64 {
@@ -125,6 +161,7 @@ mod tests {
             ca_cert_hash: String::new(),
             certificate_key: Some("00ff".to_owned()),
             files: Vec::new(),
+            missing_files: Vec::new(),
         };
         let output = "kubeadm join --token abcdef.0123456789abcdef --certificate-key 00ff failed";
         let error = ApiError::new(ErrorClass::Retryable, output);

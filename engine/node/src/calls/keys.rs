@@ -35,6 +35,16 @@ pub(super) fn first_key(config: &KubeadmConfig<'_>) -> Vec<ServerFile> {
     [file.file()].into_iter().chain(marker).collect()
 }
 
+/// Returns the first key file of a running cluster. It writes plaintext, because no node may encrypt until all of them
+/// have the key.
+pub(super) fn new_key_file() -> ServerFile {
+    let file = KeyFile {
+        in_clear: true,
+        keys: vec![EncryptionKey::new()],
+    };
+    file.file()
+}
+
 /// Parses the key file that was read from a machine, if it has one.
 ///
 /// # Errors
@@ -51,7 +61,6 @@ pub fn key_file(machine: &ResourceId, found: &NodeKeys) -> NodeResult<Option<Key
 
 impl NodeCall<'_> {
     /// Returns a key file for a control plane node that has none: a copy of another node's, or else one with a new key.
-    /// A new file writes plaintext, because no node may encrypt until all of them have the key.
     pub(super) async fn key_file_if_missing(
         &self,
         config: &KubeadmConfig<'_>,
@@ -61,11 +70,7 @@ impl NodeCall<'_> {
         }
         let all = self.all_keys().await?;
         let existing = all.into_iter().find_map(|(_, state)| state.file);
-        let file = existing.unwrap_or_else(|| KeyFile {
-            in_clear: true,
-            keys: vec![EncryptionKey::new()],
-        });
-        Ok(Some(file.file()))
+        Ok(Some(existing.map_or_else(new_key_file, |it| it.file())))
     }
 
     /// Makes all control plane nodes encrypt with the newest key, or write plaintext, as the manifest says. Does

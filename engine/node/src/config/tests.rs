@@ -76,6 +76,7 @@ fn documents(version: &str) -> [String; 3] {
         ca_cert_hash: format!("sha256:{:064}", 7),
         certificate_key: Some(format!("{:064}", 8)),
         files: Vec::new(),
+        missing_files: Vec::new(),
     };
     let init = documents.init(&registration("shop-cp-1", "10.88.0.1"), &live);
     let endpoint = "127.0.0.1:7443";
@@ -160,6 +161,7 @@ fn join_credentials_stay_out_of_debug() {
         ca_cert_hash: String::new(),
         certificate_key: Some("00ff".to_owned()),
         files: vec![ServerFile::new(KEY_FILE, "secret")],
+        missing_files: Vec::new(),
     };
     assert_eq!(format!("{credentials:?}"), "JoinCredentials(..)");
 }

@@ -1,7 +1,8 @@
 //! Node procedures in a whole cluster, driven by the engine. They are interrupted between two changes while clients
 //! keep writing.
 
-use crate::inputs::{THREE_CLOUDS, load_manifest, prepare, read_scenario};
+use crate::inputs::{THREE_CLOUDS, edited_manifest, load_manifest, prepare, read_scenario};
+use crate::passing::passing_runs;
 use crate::started;
 use crate::worlds::new_world;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
@@ -49,6 +50,32 @@ fn upgrade_finishes_wherever_it_is_interrupted() {
 #[test]
 fn restore_finishes_wherever_it_is_interrupted() {
     assert_survives(RESTORE, 13, 30);
+}
+
+/// The first node stores the new settings in kubeadm's configuration. The node that issues the join credentials does
+/// not have their files yet, and neither does a reverted manifest.
+#[test]
+fn control_plane_node_is_replaced_while_the_api_server_settings_change() {
+    let cluster = include_str!("../../../../ci/searches/operator-mistakes.yaml");
+    for (settings, revert) in [
+        ("encryption: {}", ""),
+        ("audit: {level: Request}", "{at: 2m, apply: m}"),
+    ] {
+        let scenario = format!(
+            "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [
+                {{name: change, for: 3m, changes: [{{apply: next}}, {revert}],
+                  faults: [{{do: node.destroy, where: {{name: cp-b/1}}, at: 15s}}]}},
+                {{name: healed, for: 2h, until: converged}}],
+              expect: [{{measure: lost-writes, atMost: 0}}]}}"
+        );
+        let settings = format!("    apiServer: {{{settings}}}\n    cni:");
+        let next = edited_manifest(cluster, &[("    cni:", &settings)]);
+        passing_runs(
+            &scenario,
+            [("m", load_manifest(cluster)), ("next", next)],
+            1,
+        );
+    }
 }
 
 #[test]
