@@ -130,6 +130,7 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
     let dir = root().join("ci/searches/moving-database");
     for (seed, what) in [
         ("470.7510.7515", "a replica begins to copy during a delay"),
+        ("5000000137.2177", "a retired replica's pod keeps running"),
         (
             "5000000179.2851.2859",
             "the primary's pod ends just before it is given up",

@@ -230,7 +230,9 @@ impl WorldDatabases {
                     database.model.note_unattended(shared.now());
                 }
             }
-            let replicas = connected_replicas(shared, kube, etcd, *workload);
+            let mut replicas = connected_replicas(shared, kube, etcd, *workload);
+            // A retired replica's pod keeps running on a node that cannot reach the API, but must not become primary.
+            replicas.retain(|slot, _| !database.retiring.contains(slot));
             database.observe(shared, &replicas, kube.counts(*workload).desired as usize);
         }
     }
