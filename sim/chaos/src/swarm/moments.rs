@@ -8,7 +8,7 @@ use super::routines::Routine;
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 use quorate_model::random::SeededRng;
-use quorate_world::fault::{Fault, FaultCondition};
+use quorate_world::fault::{Fault, FaultCondition, FaultProcess, FaultVerb};
 use serde_json::{Value, json};
 
 /// The faults of a moment start within this time.
@@ -45,6 +45,10 @@ pub(super) fn faults(
     let mut faults: Vec<Fault> = main_faults.iter().map(optional).collect();
     let mut draws = FaultDraws::new(world, rng, MOMENT_LENGTH);
     faults.extend((0..other_count).filter_map(|_| draws.fault()));
+    if routine.changes_members && faults.iter().any(|it| it.verb == FaultVerb::NodeDestroy) {
+        // A member that the manifest drops is removed while it crashes, so the two faults would take a majority.
+        faults.retain(|it| it.every.is_none() || it.process != Some(FaultProcess::Etcd));
+    }
     for fault in faults.iter_mut().filter(|fault| fault.every.is_none()) {
         let at = from + fault.at.0 + Span::from_ms(draws.rng.below(MOMENT_LENGTH.as_ms()));
         (fault.when, fault.at) = (when, Duration(Span::from_ms(at.as_ms())));

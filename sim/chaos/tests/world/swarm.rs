@@ -81,6 +81,10 @@ fn runs_with_volumes_that_once_failed_pass() {
             "17.262",
             "machines are restarted while another one joins the mesh",
         ),
+        (
+            "2000000581.9283.9288",
+            "the search takes no majority while members are replaced",
+        ),
     ] {
         assert_passes(&ceph, seed, what);
     }
