@@ -3,7 +3,8 @@
 # crate's directory as its working directory. The argument is an empty directory.
 set -euo pipefail
 trap 'echo "failed in line $LINENO" >&2' ERR
-for directory in /run /var/lib; do mount -t tmpfs none "$directory"; done
+# The receiver checks the free space, so the volumes have a file system of their own.
+for directory in /run /var/lib "$1"; do mount -t tmpfs -o size=16M none "$directory"; done
 ip link set lo up
 source="$1/it's a \$volume" target=$1/copy.moved-1
 export Q_ID=1 Q_SOURCE=127.0.0.1 Q_TARGET=127.0.0.2 Q_SECONDS=30 Q_OWNER=test Q_ROUND=0 Q_FINAL='' Q_PORT Q_SECRET
@@ -65,3 +66,9 @@ copy "failed"
 [ -e "$target/linked" ]
 job discard "$target" receiver
 [ ! -e "$target" ]
+
+# The receiver does not start on a file system that is nearly full.
+fallocate --length 15M "$1/ballast"
+Q_ID=2
+if refusal=$(job receive "$1/copy.moved-2" receiver 2>&1); then false; fi
+[[ $refusal == *"less than 12% of the disk is free"* ]]
