@@ -38,12 +38,34 @@ const REPLACEMENT_SECONDS: i64 = 600;
 /// The pause for a Deployment that cannot spare a pod.
 const RETRY_SECONDS: i64 = 30;
 
+/// Measures how long all machines have been healthy.
+struct CalmTimer {
+    last_incident: Instant,
+}
+
+impl CalmTimer {
+    fn start() -> Self {
+        Self {
+            last_incident: Instant::now(),
+        }
+    }
+
+    /// Returns whether pods may be evicted. A witness at the failed provider has no majority that could declare a machine
+    /// lost, so it sees the outage only as [`PeerHealth::Unknown`].
+    fn observe(&mut self, situation: &Situation) -> bool {
+        if situation.has(|it| it != PeerHealth::Responds) {
+            self.last_incident = Instant::now();
+        }
+        self.last_incident.elapsed().as_secs() >= RESPREAD_CALM_SECONDS
+    }
+}
+
 pub(crate) async fn run_loop(
     config: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
 ) -> Infallible {
     let (own_ip, mut errors) = (config.borrow().settings.address, ErrorLog::default());
-    let (mut last_incident, mut recorded_machines) = (Instant::now(), BTreeSet::new());
+    let (mut calm_timer, mut recorded_machines) = (CalmTimer::start(), BTreeSet::new());
     let mut gone_since = None;
     loop {
         sleep(INTERVAL).await;
@@ -52,9 +74,7 @@ pub(crate) async fn run_loop(
         let Some(toleration) = default_toleration_s else {
             continue;
         };
-        if current_situation.has(|it| it.is_lost() || it == PeerHealth::Avoided) {
-            last_incident = Instant::now();
-        }
+        let is_calm = calm_timer.observe(&current_situation);
         let gone = current_situation
             .states
             .iter()
@@ -70,7 +90,7 @@ pub(crate) async fn run_loop(
                 if record_displaced(&api::connect(own_ip).await?, &gone, since).await? {
                     recorded_machines = gone;
                 }
-            } else if last_incident.elapsed().as_secs() >= RESPREAD_CALM_SECONDS {
+            } else if is_calm {
                 round(&api::connect(own_ip).await?, toleration, now).await?;
             }
             Ok(())

@@ -95,6 +95,25 @@ impl Cluster {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn every_witness_waits_a_minute_after_an_outage() {
+    use PeerHealth::{Avoided, Gone, Lost, Unknown};
+    // The witness that was cut off sees `Unknown`.
+    for state in [Lost, Gone, Avoided, Unknown] {
+        let mut timer = CalmTimer::start();
+        let outage = Situation {
+            states: [(Ipv4Addr::new(10, 88, 0, 3), state)].into(),
+            ..Situation::default()
+        };
+        sleep(Duration::from_secs(600)).await;
+        assert!(!timer.observe(&outage), "{state:?}");
+        sleep(Duration::from_secs(59)).await;
+        assert!(!timer.observe(&Situation::default()), "{state:?}");
+        sleep(Duration::from_secs(1)).await;
+        assert!(timer.observe(&Situation::default()), "{state:?}");
+    }
+}
+
 #[tokio::test]
 async fn the_replacement_moves_back_and_the_outage_is_forgotten() {
     let cluster = Cluster::after_outage().await;
