@@ -51,7 +51,9 @@ class Recording(unittest.TestCase):
         self.assertEqual(self.verdicts("record_steps a b; record_step a check a true", 0), {"a": "failed", "b": "failed"})
 
     def test_sigterm_reaches_the_lane(self) -> None:
-        self.assertEqual(self.verdicts("trap 'exit 130' TERM; kill $PPID; within 20 false", 130), {"": "failed"})
+        # Bash 5.2 can fail to parse a trap if its signal arrives during a command substitution, so the loop has none.
+        script = "trap 'exit 130' TERM; kill $PPID; for _ in {1..200}; do sleep 0.1; done"
+        self.assertEqual(self.verdicts(script, 130), {"": "failed"})
 
     def test_a_skip_is_no_pass_and_replaces_no_result(self) -> None:
         self.assertEqual(self.verdicts("skip; exit 0", 0), {"": "skipped"})
