@@ -15,6 +15,8 @@ from typing import Any
 
 # They need controllers that do not run here, or objects that the clusters do not have.
 PLUGINS_OFF = "ServiceAccount,Priority,TaintNodesByCondition,StorageObjectInUseProtection"
+# Below the ephemeral ports, which the kernel could give to another socket before the program listens.
+UNUSED_PORTS = iter(range(20000, 32768))
 
 
 class Api:
@@ -40,8 +42,10 @@ class Api:
 
 
 def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return int(server.getsockname()[1])
+    for port in UNUSED_PORTS:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise OSError("no port is free")
 
 
 class ControlPlane(contextlib.ExitStack):
