@@ -8,8 +8,8 @@
 
 kills=${KILLS:-100} late=0 lasted=0
 
-# Everything that exists, without what differs each time.
-inventory() { leftovers | grep --invert-match '^process' | sort; }
+# Everything that exists, without the processes and the cluster's ID, which differ each time.
+inventory() { leftovers | sed "/^process/d; s/$CLUSTER-[0-9a-f]\{16\}/$CLUSTER-*/" | sort; }
 
 # measure COMMAND...: runs it undisturbed, and puts its duration in $lasted.
 measure() {
@@ -59,6 +59,7 @@ step_crash() {
     check "kill $kill: ${turn//_/ }" "$turn"
   done
 
+  kills=$((kill - 1))
   check "destroyed" destroy
   check "nothing of the cluster is left" nothing_left
   echo "$late of $kills kills came after the end of the command"
