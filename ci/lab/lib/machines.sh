@@ -6,8 +6,7 @@
 # Domains of the cluster that run.
 machines() { virsh --quiet list --name | grep "^$CLUSTER-[a-z-]*[0-9]*\$" | sort; }
 
-# Everything on this host that has the cluster's name, running or not, a line each. The cluster's
-# identity, which is new each time it is created, is written as `*`.
+# Everything on this host that has the cluster's name, running or not, a line each.
 cluster_objects() {
   virsh --quiet list --all --name | sed -n "s/^$CLUSTER-/domain &/p"
   virsh --quiet net-list --all --name | sed -n "s/^$CLUSTER-/network &/p"
@@ -15,8 +14,7 @@ cluster_objects() {
     'index($2, name) == 1 { print "filter", $2 }'
   virsh --quiet vol-list "$CLUSTER" 2>/dev/null | awk -v image="$CLUSTER-image.qcow2" \
     '$1 != image { print "volume", $1 }'
-  find "$ROOTS" -mindepth 2 -maxdepth 3 -printf 'root %P\n' 2>/dev/null \
-    | sed "s,/$CLUSTER-[0-9a-f]\{16\},/$CLUSTER-*,"
+  find "$ROOTS" -mindepth 2 -maxdepth 3 -printf 'root %P\n' 2>/dev/null
   local provider
   for provider in "${PROVIDERS[@]}"; do
     [ -z "$(bridge "$provider")" ] || echo "interface in $provider"

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Pods are rebalanced only after no machine has been lost or avoided for this number of seconds.
+/// Pods are rebalanced only after all machines have been healthy for this number of seconds.
 pub const RESPREAD_CALM_SECONDS: u64 = 60;
 
 /// The backoff after each eviction that did not improve the spread. One more such eviction ends the attempts.

@@ -127,6 +127,7 @@ mod tests {
             address: None,
             private: None,
             powered_off: false,
+            partly_deleted: false,
             host_key: None,
             fields: fields.into(),
         };
@@ -175,6 +176,7 @@ mod tests {
                 address: None,
                 private: None,
                 powered_off: false,
+                partly_deleted: false,
                 host_key: None,
                 fields: [(RULES.to_owned(), shown)].into(),
             };

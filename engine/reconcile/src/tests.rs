@@ -101,6 +101,7 @@ pub(crate) fn provider_resource(id: ResourceId, kind: Kind) -> ProviderResource 
         address: None,
         private: None,
         powered_off: false,
+        partly_deleted: false,
         host_key: None,
         fields: BTreeMap::new(),
     }

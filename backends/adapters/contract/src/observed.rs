@@ -28,6 +28,7 @@ pub fn leftover(id: &ResourceId, kind: Kind, provider_id: String) -> ProviderRes
         address: None,
         private: None,
         powered_off: false,
+        partly_deleted: false,
         host_key: None,
         fields: BTreeMap::new(),
     }

@@ -32,6 +32,10 @@ pub struct ProviderResource {
     /// Whether it is a stopped machine whose processes cannot resume: it is neither still stopping nor suspended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub powered_off: bool,
+    /// Whether it is a machine whose deletion was interrupted, and which its provider does not go on to delete by itself.
+    /// Its state is [`MachineState::Error`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub partly_deleted: bool,
     /// Public address, where it has one.
     pub address: Option<Ipv4Addr>,
     /// Address in the provider's private network, where it has one.

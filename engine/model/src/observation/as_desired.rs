@@ -92,6 +92,7 @@ impl Observation {
                 address: public_ips.get(id).copied(),
                 private: self.history.peers.get(id).and_then(|peer| peer.private),
                 powered_off: false,
+                partly_deleted: false,
                 host_key: None,
                 fields: resource.spec.reported_fields(),
             });

@@ -116,6 +116,7 @@ mod tests {
             fingerprint: 1,
             state,
             powered_off: false,
+            partly_deleted: false,
             address,
             private: Some(Ipv4Addr::new(10, 0, 0, 2)),
             host_key: None,

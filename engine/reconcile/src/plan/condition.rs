@@ -157,7 +157,9 @@ fn condition(
                     MachineCondition::Lost("it was stopped".to_owned())
                 }
                 (MachineState::Stopped, _) => MachineCondition::Stopped,
-                (MachineState::Error, Some(outage)) if prepared && !is_spot => {
+                (MachineState::Error, Some(outage))
+                    if prepared && !is_spot && !machine.partly_deleted =>
+                {
                     MachineCondition::blocked(outage.clone())
                 }
                 (MachineState::Error, _)

@@ -65,6 +65,12 @@ impl<'a> ObservationIndex<'a> {
         lists.any(|list| list.contains_key(id))
     }
 
+    /// Whether a provider lists a machine as the remains of an interrupted deletion.
+    pub(super) fn is_partly_deleted(&self, id: &ResourceId) -> bool {
+        let mut lists = self.providers.values().flatten();
+        lists.any(|list| list.get(id).is_some_and(|machine| machine.partly_deleted))
+    }
+
     /// Returns the Kubernetes node on a machine, if the cluster responded and has one.
     pub(super) fn node(&self, machine: &ResourceId) -> Option<&'a NodeView> {
         self.nodes.get(machine).copied()

@@ -202,6 +202,7 @@ impl SimResource {
             address: self.address.filter(|_| !is_private),
             private: self.address.filter(|_| is_private),
             powered_off: self.state == ResourceState::Stopped,
+            partly_deleted: false,
             host_key: None,
             fields: self.desired.spec.reported_fields(),
         }

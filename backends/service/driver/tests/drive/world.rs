@@ -208,6 +208,7 @@ impl TestProviders {
             address: machine.then(|| Ipv4Addr::new(192, 0, 2, number)),
             private: machine.then(|| Ipv4Addr::new(10, 0, 0, number)),
             powered_off: false,
+            partly_deleted: false,
             host_key: machine.then(|| format!("ssh-ed25519 {}", call.key)),
             fields: BTreeMap::new(),
         }

@@ -199,6 +199,7 @@ mod tests {
             fingerprint: 1,
             state,
             powered_off: false,
+            partly_deleted: false,
             address: is_public.then_some(Ipv4Addr::new(192, 0, 2, 1)),
             private: Some(Ipv4Addr::new(10, 0, 0, 2)),
             host_key: Some(format!("key of {pool}")),

@@ -286,6 +286,7 @@ mod tests {
             address: Some(Ipv4Addr::new(192, 0, 2, 1)),
             private: None,
             powered_off: false,
+            partly_deleted: false,
             host_key: host_key.map(str::to_owned),
             fields: BTreeMap::new(),
         };

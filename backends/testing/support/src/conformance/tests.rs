@@ -195,6 +195,7 @@ impl MemoryProvider {
                 .then_some(Ipv4Addr::new(192, 0, 2, 1)),
             private: None,
             powered_off: false,
+            partly_deleted: false,
             host_key: None,
             fields,
         }

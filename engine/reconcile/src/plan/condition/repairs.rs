@@ -101,11 +101,12 @@ pub(super) fn is_spot(desired: &Desired, node: &Node) -> bool {
     desired.topology.manifest.spec.node_pools[node.pool].spot
 }
 
-/// Whether the machine exists and has been neither stopped by a person nor preempted.
+/// Whether the machine exists and has been neither stopped by a person, nor preempted, nor partly deleted.
 fn should_run(desired: &Desired, node: &Node, index: &ObservationIndex<'_>) -> bool {
     let view = index.provider_view(&node.provider, &node.id);
     let runs = |state| matches!(state, MachineState::Running | MachineState::Error);
-    let is_listed = matches!(view, ProviderView::Listed(machine) if runs(machine.state));
+    let is_listed =
+        matches!(view, ProviderView::Listed(it) if runs(it.state) && !it.partly_deleted);
     (is_listed && !is_spot(desired, node)) || node.existing.is_some()
 }
 
@@ -188,7 +189,9 @@ pub(super) fn limit_repairs(
         let has_data = rank == 0
             && data_guard
                 .is_some_and(|data_guard| data_guard.must_serialize(&node.id, Disruption::Destroy));
-        let is_limited = observed.history.prepared.contains(&node.id) && !is_spot(desired, node);
+        let is_limited = observed.history.prepared.contains(&node.id)
+            && !is_spot(desired, node)
+            && !index.is_partly_deleted(&node.id);
         let why = match data_repair {
             Some(first) if has_data => {
                 format!("the node has volume replicas, so it will be replaced after {first}")

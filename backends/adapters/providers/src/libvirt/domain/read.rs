@@ -95,6 +95,7 @@ pub(in crate::libvirt) fn machine_resource(
         address,
         private: address,
         powered_off: false,
+        partly_deleted: false,
         host_key: metadata.get(note::HOST_KEY).map(str::to_owned),
         fields,
     }

@@ -146,6 +146,36 @@ async fn a_half_made_machine_is_listed_as_failed_and_described_as_absent() {
 }
 
 #[tokio::test]
+async fn a_machine_is_partly_deleted_once_an_interrupted_deletion_has_stopped_it() {
+    // The changes of a deletion: marker, autostart, stop and definition.
+    for (changes, is_stopped) in [(1, false), (2, false), (3, true)] {
+        let daemon = FakeLibvirtDaemon::start();
+        let libvirt = daemon.adapter(1);
+        let resources = all_resources();
+        for resource in &resources {
+            send_call(&libvirt, Verb::Create, resource).await.unwrap();
+        }
+        let [.., one] = &resources;
+        {
+            let mut state = daemon.state();
+            state.cut = Some((state.changes + changes, ConnectionCut::Before));
+        }
+        send_call(&libvirt, Verb::Delete, one).await.unwrap_err();
+        let is_partly_deleted = async || {
+            let all = list(&libvirt).await;
+            all.iter().any(|it| it.partly_deleted)
+        };
+        assert_eq!(is_partly_deleted().await, is_stopped, "{changes}");
+
+        // The host reboots, and libvirt no longer knows why the domain is shut off.
+        for domain in daemon.state().domains.values_mut() {
+            (domain.active, domain.halted) = (false, Some((5, 0)));
+        }
+        assert!(!is_partly_deleted().await, "{changes}");
+    }
+}
+
+#[tokio::test]
 async fn a_missing_daemon_is_retryable() {
     let dir = tempfile::tempdir().unwrap();
     let uri = format!("test:///default?socket={}/none", dir.path().display());

@@ -122,6 +122,43 @@ fn many_unreachable_machines_are_an_outage_although_another_one_responds() {
 }
 
 #[test]
+fn machines_of_an_interrupted_deletion_are_no_outage_and_have_no_repair_limit() {
+    let manifest = small_cluster(1, 5);
+    let mut observed = built(&manifest);
+    let machines = ["shop/w/1", "shop/w/2", "shop/w/3"];
+    for name in ["w/1", "w/2", "w/3"] {
+        break_machine(&mut observed, name, Some(MachineState::Error));
+    }
+    assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
+
+    for listed in observed.providers.values_mut().flatten().flatten() {
+        listed.partly_deleted = listed.state == MachineState::Error;
+    }
+    assert_eq!(removed(&planned(&manifest, &observed)), machines);
+
+    // They do not delay the repair of another machine.
+    lose(&mut observed, "w/4");
+    assert_eq!(removed(&planned(&manifest, &observed)).len(), 4);
+}
+
+#[test]
+fn partly_deleted_nodes_stay_while_the_cluster_may_need_their_data() {
+    let manifest = small_cluster(1, 3);
+    let mut observed = built(&manifest);
+    for name in ["cp/1", "w/1", "w/2", "w/3"] {
+        break_machine(&mut observed, name, Some(MachineState::Error));
+    }
+    for listed in observed.providers.values_mut().flatten().flatten() {
+        listed.partly_deleted = listed.state == MachineState::Error;
+    }
+    observed.cluster = Some(Err(retryable("no control plane")));
+    let plan = planned(&manifest, &observed);
+    assert_eq!(titles(&plan), [""; 0]);
+    assert!(block_reason(&plan, "shop/cp/1").contains("may need the etcd data"));
+    assert!(block_reason(&plan, "shop/w/1").contains("last replica"));
+}
+
+#[test]
 fn outage_is_seen_across_providers_and_stops_no_repair_beside_a_lost_one() {
     let worker = |name, provider| (name, provider, 2, &["worker"][..]);
     let control = ("cp", "a", 1, &["control-plane"][..]);
