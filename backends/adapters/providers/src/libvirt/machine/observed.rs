@@ -64,7 +64,7 @@ impl LibvirtDomain {
         ProviderResource {
             powered_off: state == MachineState::Stopped && self.power == DomainPower::Off,
             // After a reboot of the host, the marker could be from a deletion that never stopped the domain.
-            partly_deleted: !self.is_complete() && self.power == DomainPower::Off,
+            partly_deleted: state == MachineState::Error && self.power == DomainPower::Off,
             ..machine_resource(&self.xml, &self.metadata, state)
         }
     }
