@@ -152,14 +152,13 @@ fn condition(
             let is_new = !prepared
                 && index.node(&node.id).is_none()
                 && (observed.cluster().is_some() || !observed.history.initialised);
-            match (machine.state, outages.affecting(node)) {
+            let outage = outages.affecting(node).filter(|_| !machine.partly_deleted);
+            match (machine.state, outage) {
                 (MachineState::Stopped, _) if is_spot || is_new => {
                     MachineCondition::Lost("it was stopped".to_owned())
                 }
                 (MachineState::Stopped, _) => MachineCondition::Stopped,
-                (MachineState::Error, Some(outage))
-                    if prepared && !is_spot && !machine.partly_deleted =>
-                {
+                (MachineState::Error, Some(outage)) if prepared && !is_spot => {
                     MachineCondition::blocked(outage.clone())
                 }
                 (MachineState::Error, _)
