@@ -44,6 +44,11 @@ class Recording(unittest.TestCase):
         self.assertEqual((record.verdict, record.kubernetes, record.figures), ("passed", "1.36.8", ["x 1"]))
         self.assertEqual([(check.name, check.note) for check in record.checks], [("a: b", "12 ms")])
 
+    def test_a_record_has_no_paths_of_the_host(self) -> None:
+        script = 'check a true; record_figures "$LAB_ARCHIVES/a $PWD/b"; summary'
+        record = self.lane(script, 0, LAB_ARCHIVES=str(self.directory.resolve()))[""]
+        self.assertEqual(record.figures, ["$LAB_ARCHIVES/a b"])
+
     def test_an_early_end_is_a_failure(self) -> None:
         self.assertEqual(self.verdicts("check a true; kill -KILL $$", 137), {"": "failed"})
 
