@@ -44,7 +44,7 @@ class Recording(unittest.TestCase):
         self.assertEqual((record.verdict, record.kubernetes, record.figures), ("passed", "1.36.8", ["x 1"]))
         self.assertEqual([(check.name, check.note) for check in record.checks], [("a: b", "12 ms")])
 
-    def test_a_record_has_no_paths_of_the_host(self) -> None:
+    def test_a_record_omits_the_paths_of_the_repository_and_the_release_files(self) -> None:
         script = 'check a true; record_figures "$LAB_ARCHIVES/a $PWD/b"; summary'
         record = self.lane(script, 0, LAB_ARCHIVES=str(self.directory.resolve()))[""]
         self.assertEqual(record.figures, ["$LAB_ARCHIVES/a b"])
