@@ -28,21 +28,31 @@ pub struct TimeDistribution {
 }
 
 impl TimeDistribution {
-    /// Calculates percentiles by nearest rank. Returns `None` if there are no values.
+    /// Returns `None` if there are no values.
     #[must_use]
     pub fn of(values: &[u64]) -> Option<Self> {
         let mut sorted = values.to_vec();
         sorted.sort_unstable();
-        let rank = |percent: usize| sorted[(sorted.len() * percent).div_ceil(100).max(1) - 1];
         (!sorted.is_empty()).then(|| Self {
             n: sorted.len(),
             min: sorted[0],
-            p10: rank(10),
-            p50: rank(50),
-            p90: rank(90),
+            p10: percentile(&sorted, 10),
+            p50: percentile(&sorted, 50),
+            p90: percentile(&sorted, 90),
             max: sorted[sorted.len() - 1],
         })
     }
+}
+
+/// The percentile of a sorted, non-empty list, by nearest rank.
+fn percentile(sorted: &[u64], percent: usize) -> u64 {
+    sorted[(sorted.len() * percent).div_ceil(100).max(1) - 1]
+}
+
+/// Whether two durations differ by at most a fifth, or by at most [`INSTANT_MS`].
+fn are_close(first_ms: u64, second_ms: u64) -> bool {
+    let (low, high) = (first_ms.min(second_ms), first_ms.max(second_ms));
+    high - low <= INSTANT_MS || high * 5 <= low * 6
 }
 
 /// One duration, as predicted and as measured.
@@ -58,7 +68,7 @@ pub struct PredictedTime {
     pub measured: Option<TimeDistribution>,
     /// The measured median divided by the predicted median.
     pub ratio: Option<f64>,
-    /// Set if the fault often has no effect on clients. These ratios then decide the verdict instead of `ratio`.
+    /// Set if the median depends on chance. These ratios then decide the verdict instead of `ratio`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub noticed: Option<NoticedRatios>,
     /// Whether the prediction was right.
@@ -95,10 +105,9 @@ impl PredictionAgreement {
         let (Some(p), Some(m)) = (predicted, measured) else {
             return Self::Alone;
         };
-        let (low, high) = (p.p50.min(m.p50), p.p50.max(m.p50));
         if m.n < MIN_SAMPLES {
             Self::Few
-        } else if high - low <= INSTANT_MS || high * 5 <= low * 6 {
+        } else if are_close(p.p50, m.p50) {
             Self::Close
         } else {
             Self::Off

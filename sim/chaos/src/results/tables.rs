@@ -105,8 +105,9 @@ pub(super) fn predicted_times(at: usize, times: &[PredictedTime]) -> PageTable {
          of simulated runs). Measured: minimum / median / maximum. Close: the medians differ by \
          less than 20%, or by less than 0.1 s. Clean: requests have stopped failing. Downtime is \
          the number of failed requests divided by the request rate, and is close within a factor \
-         of two. If about half of the faults cause no failed request, the ratio compares the \
-         means of the other faults, which must be half to twice as frequent as predicted.";
+         of two. If the predicted times vary widely around their median, the ratio compares the \
+         means of the faults that caused failed requests, which must be half to twice as frequent \
+         as predicted.";
     let mut table = PageTable::new(format!("times-{at}"), caption, columns);
     for time in times {
         let tone = match time.verdict {

@@ -1,9 +1,10 @@
-//! Predictions for a fault that often has no effect on clients.
+//! Predictions whose median depends on chance.
 //!
-//! If about half of the values are zero, chance decides whether their median is zero or a whole outage. So two other
-//! figures are compared: how often clients notice the fault, and the mean duration of its effect when they do.
+//! If about half of the values are zero, or a second shorter than the others, a few faults decide the measured median.
+//! So two other figures are compared: how often clients notice the fault, and the mean duration of its effect when
+//! they do.
 
-use super::{MIN_SAMPLES, PredictionAgreement};
+use super::{MIN_SAMPLES, PredictionAgreement, are_close, percentile};
 use serde::Serialize;
 use std::fmt;
 
@@ -19,7 +20,8 @@ pub struct NoticedRatios {
 }
 
 impl NoticedRatios {
-    /// Returns `None` unless 25% to 75% of the predicted values are zero, and at least one measured value is not zero.
+    /// Returns `None` if the predicted median is stable, or if all measured values are zero. The median is unstable if
+    /// 25% to 75% of the values are zero, or if their 40th and 60th percentiles are not close.
     pub(super) fn of(predicted: &[u64], measured: &[u64]) -> Option<Self> {
         let count_share_and_mean = |values: &[u64]| {
             let n = values.iter().filter(|it| **it > 0).count();
@@ -30,7 +32,10 @@ impl NoticedRatios {
             count_share_and_mean(predicted)?,
             count_share_and_mean(measured)?,
         );
-        (0.25..=0.75).contains(&share).then(|| Self {
+        let mut sorted = predicted.to_vec();
+        sorted.sort_unstable();
+        let has_gap = !are_close(percentile(&sorted, 40), percentile(&sorted, 60));
+        ((0.25..=0.75).contains(&share) || has_gap).then(|| Self {
             n,
             share: measured_share / share,
             mean: measured_mean / mean,
@@ -82,6 +87,18 @@ mod tests {
         let ratios = NoticedRatios::of(&predicted, &values(10, 10, 1_200)).unwrap();
         assert_eq!(ratios.verdict(true), PredictionAgreement::Close);
         assert_eq!(ratios.to_string(), "0.60, 0.96 as often");
+    }
+
+    #[test]
+    fn mean_decides_where_half_of_the_values_are_a_second_longer() {
+        let modes = |short, long| [vec![1_200; short], vec![2_200; long]].concat();
+        let verdict = |measured: Vec<u64>| {
+            NoticedRatios::of(&modes(49, 51), &measured).map(|it| it.verdict(false))
+        };
+        // The medians are 2.2 s and 1.2 s.
+        assert_eq!(verdict(modes(17, 14)), Some(PredictionAgreement::Close));
+        // Both medians are 2.2 s.
+        assert_eq!(verdict(modes(0, 31)), Some(PredictionAgreement::Off));
     }
 
     #[test]
