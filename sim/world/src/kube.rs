@@ -56,7 +56,7 @@ use endpoints::EndpointTable;
 use lifecycle::EvictionZone;
 use node::KubeNodeState;
 use pod::PodState;
-use quorate_manifest::time::Span;
+use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 use quorate_placement::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,6 +94,8 @@ pub struct SimKube {
     pending: BTreeSet<PodId>,
     leases: [LeaderLease; 2],
     endpoints: Arc<EndpointTable>,
+    /// The time before which kube-proxy applies no change, because it has yet to apply those of the failover agents.
+    next_proxy_sync: Time,
     /// The locations of nodes, for topology hints.
     locations: Vec<routing::NodeLocation>,
     /// The expected share of calls from each provider, if the failover agents set topology hints.
@@ -133,6 +135,7 @@ impl SimKube {
             pending: BTreeSet::new(),
             leases: [LeaderLease::default(); 2],
             endpoints: Arc::default(),
+            next_proxy_sync: Time::ZERO,
             locations: Vec::new(),
             caller_shares: None,
             draining_provider: None,

@@ -63,30 +63,33 @@ pub(super) fn detection_times(
     Some(samples.collect())
 }
 
-/// Returns, for each simulated loss, when failover agents have removed the lost pods from the endpoints of their
-/// Services. `leaderless` has etcd's time without a leader in each loss. Returns `None` without such agents.
+/// Returns, for each simulated loss, when the first write of the failover agents has taken effect. `leaderless` has
+/// etcd's time without a leader in each loss. Returns `None` without such agents.
+fn first_write_times(
+    design: &Design,
+    leaderless: &[Option<Span>],
+) -> Option<impl Iterator<Item = Span>> {
+    design.manifest.spec.failover.filter(|it| it.endpoints)?;
+    let lag = KubeSettings::of(&design.manifest).endpoint_removal_lag;
+    let written = move |it: &Option<Span>| it.unwrap_or_default().max(DETECTION) + lag;
+    Some(leaderless.iter().map(written))
+}
+
+/// Like `first_write_times`, but returns when kube-proxy has removed the lost pods from all Services.
 pub(super) fn endpoint_removal_times(
     design: &Design,
     leaderless: &[Option<Span>],
 ) -> Option<Vec<Span>> {
-    design.manifest.spec.failover.filter(|it| it.endpoints)?;
-    let lag = KubeSettings::of(&design.manifest).endpoint_removal_lag;
-    let written = leaderless
-        .iter()
-        .map(|leaderless_time| leaderless_time.unwrap_or_default().max(DETECTION));
-    Some(written.map(|at| at + lag).collect())
+    let first_writes = first_write_times(design, leaderless)?;
+    let period = KubeSettings::of(&design.manifest).proxy_min_sync_period;
+    Some(first_writes.map(|at| at + period).collect())
 }
 
-/// Like `endpoint_removal_times`, but returns when the agents have set the lost pods to not ready. They do that only
-/// for pods that opt in.
+/// Like `first_write_times`, but returns when the agents have set the lost pods to not ready. They do that only for
+/// pods that opt in.
 pub(super) fn marking_times(design: &Design, leaderless: &[Option<Span>]) -> Option<Vec<Span>> {
-    let removed = endpoint_removal_times(design, leaderless)?;
-    Some(
-        removed
-            .into_iter()
-            .map(|at| at.max(NODE_LOST_AFTER))
-            .collect(),
-    )
+    let first_writes = first_write_times(design, leaderless)?;
+    Some(first_writes.map(|at| at.max(NODE_LOST_AFTER)).collect())
 }
 
 /// Returns the time until all moved pods are ready, or `None` if no pod moves.

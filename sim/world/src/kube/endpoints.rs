@@ -125,6 +125,9 @@ impl SimKube {
 
     /// Each kube-proxy that reaches the API reads the endpoints.
     pub(super) fn update_proxies<G: KubeEnv>(&mut self, env: &mut G) {
+        if env.now() < self.next_proxy_sync {
+            return;
+        }
         for machine in self.node_machines() {
             if self.kubelet_sees_api(env, machine) {
                 let table = Arc::clone(&self.endpoints);

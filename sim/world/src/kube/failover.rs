@@ -1,5 +1,6 @@
 //! The changes that the failover agents of control plane nodes write to the API.
 
+use super::endpoints::EndpointTable;
 use super::ids::{PodId, WorkloadId};
 use super::{ApiCaller, ElectedComponent, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
@@ -56,13 +57,30 @@ impl SimKube {
                 .unzip::<_, _, Vec<_>, Vec<_>>()
         });
         let (machines, pods) = remaining.unzip();
-        self.endpoints = Arc::new(self.endpoint_table(machines, pods));
-        env.after(
-            self.settings.endpoint_removal_lag,
-            KubeEvent::EndpointsRemoved,
-        );
+        let table = Arc::new(self.endpoint_table(machines, pods));
+        let previous = std::mem::replace(&mut self.endpoints, table);
+        self.schedule_proxy_update(env, &previous);
         self.queue_follow_ups(env);
         removed_pods.len()
+    }
+
+    /// Schedules kube-proxy's update after the agents have changed the endpoints, with one write for each Service.
+    ///
+    /// kube-proxy applies only the first write at once. CoreDNS is not simulated, but its Service changes too, so a
+    /// single workload is first in half of the cases. If several workloads change, all of them wait.
+    fn schedule_proxy_update<G: KubeEnv>(&mut self, env: &mut G, previous: &EndpointTable) {
+        if env.now() < self.next_proxy_sync {
+            return;
+        }
+        let services = previous.pods.iter().zip(&self.endpoints.pods);
+        let changed_services = services.filter(|(old, new)| old != new).count();
+        let mut order = self.seed.stream_of(env.now().0, "order of EndpointSlices");
+        let mut lag = self.settings.endpoint_removal_lag;
+        if changed_services > 1 || order.chance(0.5) {
+            lag += self.settings.proxy_min_sync_period;
+        }
+        self.next_proxy_sync = env.now() + lag;
+        env.after(lag, KubeEvent::EndpointsRemoved);
     }
 
     /// The published endpoints, and the ready pods that are missing from them because they are avoided.
@@ -197,11 +215,9 @@ impl SimKube {
         if *machines != self.degraded || draining != self.draining_provider.as_deref() {
             self.degraded.clone_from(machines);
             self.draining_provider = draining.map(str::to_owned);
+            let previous = Arc::clone(&self.endpoints);
             self.publish();
-            env.after(
-                self.settings.endpoint_removal_lag,
-                KubeEvent::EndpointsRemoved,
-            );
+            self.schedule_proxy_update(env, &previous);
         }
     }
 

@@ -84,7 +84,8 @@ impl SimKube {
         let node = self.nodes[usize::from(machine)]
             .as_mut()
             .expect("it renewed");
-        if !node.proxy_runs || !Arc::ptr_eq(&node.endpoints, table) {
+        let may_sync = env.now() >= self.next_proxy_sync;
+        if !node.proxy_runs || (may_sync && !Arc::ptr_eq(&node.endpoints, table)) {
             (node.proxy_runs, self.has_port_change) = (true, true);
             node.endpoints = Arc::clone(table);
         }

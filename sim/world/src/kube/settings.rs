@@ -43,10 +43,11 @@ pub struct KubeSettings {
     pub attach: Span,
     /// The time until a change of a pod's readiness reaches kube-proxy's rules on the nodes.
     pub proxy_lag: Span,
-    /// Like `proxy_lag`, after failover agents have changed the EndpointSlices in one write. kube-proxy applies the
-    /// first change at once, and only later ones wait for its `minSyncPeriod`. The value was chosen to match drills on
-    /// real machines.
+    /// Like `proxy_lag`, for the first EndpointSlice that failover agents write, which kube-proxy applies at once. The
+    /// value was chosen to match drills on real machines.
     pub endpoint_removal_lag: Span,
+    /// kube-proxy's `minSyncPeriod`: how long the EndpointSlices that follow the first one wait.
+    pub proxy_min_sync_period: Span,
     /// The time until the controllers and the scheduler react to a change.
     pub sync_lag: Span,
     /// `kubectl drain` retries a refused eviction after this time.
@@ -93,6 +94,7 @@ impl KubeSettings {
             attach: secs(3),
             proxy_lag: secs(1),
             endpoint_removal_lag: Span::from_ms(150),
+            proxy_min_sync_period: secs(1),
             sync_lag: Span::from_ms(100),
             drain_retry: secs(5),
             drain_poll: secs(1),

@@ -2,6 +2,7 @@
 
 mod claims;
 mod controllers;
+mod failover;
 mod imported_workloads;
 mod lifecycle;
 mod placement;
