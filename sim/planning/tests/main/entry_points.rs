@@ -92,3 +92,14 @@ fn slowest_health_check_decides_when_dead_pods_get_no_requests() {
     // With fast health checks, only the time that Kubernetes needs to detect a dead node counts.
     assert!(quick < 90.0 && slow > 250.0, "{quick} s and {slow} s");
 }
+
+#[test]
+fn failover_includes_the_sync_period_of_kube_proxy() {
+    let balancers = json!([{"name": "web", "pools": ["lb-h"], "healthCheck": {"interval": "100ms"},
+                            "roles": [{"name": "https", "kind": "ingress", "port": 443}]}]);
+    let design = small_cluster(&json!({"loadBalancers": balancers, "failover": {}}));
+    let row = loss_row(&design, DomainKind::Provider, "aws");
+    let median = row.recovery.clean.expect("one worker is left").p50;
+    // The witnesses need a second, and so does kube-proxy.
+    assert!((2.0..2.5).contains(&median), "{median} s");
+}
