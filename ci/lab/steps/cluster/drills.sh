@@ -64,8 +64,16 @@ step_forecasts() {
   check "drills with users, without failover" users_drilled plain 60 76000 5
   # Otherwise the worker node would stay avoided after its second loss.
   check "agents are installed" changed_under_users FAILOVER= DEGRADED=', degraded: false' || return
+  check "the healthy worker node and the load balancer have CPU priority" cpu_priority "$(worker_at c)" "$CLUSTER-lb-c-1" || return
   # No multiple of the agents' 200 ms, so that the losses come at all points between two pings.
   check "drills with users, with failover" users_drilled failover 6 20030 31
+}
+
+# cpu_priority MACHINE...: until they stop. In a failover, kube-proxy runs on all nodes at once. The simulator assumes that
+# each node has its own CPUs; on two shared cores, one sync takes up to 0.6 s instead of 0.06 s.
+cpu_priority() {
+  local machine
+  for machine; do virsh schedinfo "$machine" --live cpu_shares=10000 || return; done
 }
 
 # users_drilled NAME SECONDS EVERY_MS TIMES: a worker is cut off. Times agree within a fifth, and the failed
