@@ -12,7 +12,7 @@ pub(crate) use suspects::ACTIVE_DURATION;
 
 use crate::ballot::{Ballot, LinkHealth, ProviderVote, Symptom};
 use crate::path::{RETURN_INTERVAL, TICKS_PER_SECOND};
-use crate::quality::PathQuality;
+use crate::quality::{PathQuality, Replies};
 use crate::status::{AgentStatus, LinkStatus, Obstacle};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -23,6 +23,10 @@ const CONFIRMATION_TICKS: u64 = 10;
 
 /// A path is avoided only if its packet loss is at least this multiple of the loss on every other path.
 const MIN_LOSS_RATIO: f32 = 5.0;
+
+/// The gaps that do not count for that comparison. The window has only 30 pings to a machine, so if all paths lose a
+/// few percent, one of them regularly has this many gaps by chance.
+const CHANCE_GAPS: f32 = 4.0;
 
 /// A healthy path loses at most this share of pings.
 const HEALTHY_LOSS: f32 = 0.02;
@@ -127,18 +131,22 @@ impl Witness {
         })
     }
 
-    /// Whether the paths to a provider are clearly better than a degraded path with this loss.
+    /// Whether the paths to a provider are clearly better than a degraded path with this symptom and these replies.
     fn is_clearly_better(
         &self,
         evidence: &Evidence<'_>,
         provider: &str,
-        loss: f32,
+        (symptom, replies): (Symptom, Replies),
         candidate: Option<Ipv4Addr>,
     ) -> bool {
+        let max_loss = if symptom == Symptom::Loss {
+            (replies.gaps - CHANCE_GAPS).max(0.0) / replies.count.max(1.0) / MIN_LOSS_RATIO
+        } else {
+            HEALTHY_LOSS.max(replies.loss() / MIN_LOSS_RATIO)
+        };
         !self.providers.is_active(provider, evidence.now)
             && !evidence.is_true_for_most(provider, |it| it.quality.is_suspect())
-            && self.background_loss(evidence, provider, candidate)
-                <= HEALTHY_LOSS.max(loss / MIN_LOSS_RATIO)
+            && self.background_loss(evidence, provider, candidate) <= max_loss
     }
 
     fn vote_on_providers(&mut self, evidence: &Evidence<'_>) {
@@ -150,7 +158,7 @@ impl Witness {
             if is_new && !suspicion.is_active(now) {
                 continue;
             }
-            self.obstacle = self.obstacle_to_avoiding(evidence, name, is_new);
+            self.obstacle = self.obstacle_to_avoiding(evidence, name, suspicion.symptom, is_new);
             if self.obstacle.is_some()
                 || (is_new && !suspicion.is_confirmed(now, CONFIRMATION_TICKS))
             {
@@ -176,16 +184,17 @@ impl Witness {
         &self,
         evidence: &Evidence<'_>,
         provider: &str,
+        symptom: Symptom,
         is_new: bool,
     ) -> Option<Obstacle> {
         let (settings, machines) = (
             &evidence.settings.degradation,
             evidence.settings.machines_at(provider),
         );
-        let loss = evidence.replies_from(provider).loss();
+        let degraded = (symptom, evidence.replies_from(provider));
         let is_unhealthy = |other| {
             self.ballot.link_to(other) == LinkHealth::Unhealthy
-                || (is_new && !self.is_clearly_better(evidence, other, loss, None))
+                || (is_new && !self.is_clearly_better(evidence, other, degraded, None))
         };
         let pod_share = evidence.remaining_pod_share(|it| {
             machines.contains(&it) || self.ballot.machines.contains_key(&it)
@@ -253,7 +262,10 @@ impl Witness {
             {
                 continue;
             }
-            let loss = evidence.machines[address].quality.recent().loss();
+            let degraded = (
+                suspicion.symptom,
+                evidence.machines[address].quality.recent(),
+            );
             let avoided_by_manifest = &evidence.settings.degradation.avoided;
             let pod_share = evidence.remaining_pod_share(|it| {
                 it == *address || is_avoided(it) || avoided_by_manifest.contains(&it)
@@ -261,7 +273,7 @@ impl Witness {
             if (pod_share >= MIN_REMAINING_PODS || suspicion.symptom == Symptom::Pods)
                 && others
                     .clone()
-                    .all(|it| self.is_clearly_better(evidence, it, loss, Some(*address)))
+                    .all(|it| self.is_clearly_better(evidence, it, degraded, Some(*address)))
             {
                 self.ballot.machines.insert(*address, suspicion.symptom);
             }

@@ -38,9 +38,13 @@ fn joins_a_and_b(from: u8, to: u8) -> bool {
 
 impl Mesh {
     fn measured(seed: u64) -> Self {
-        let mut mesh = Self::new(9, 3);
-        let machines = |first: u8| (first..9).step_by(3).map(address).collect();
-        let pods = (0..6)
+        Self::measured_machines(9, seed)
+    }
+
+    fn measured_machines(count: u8, seed: u64) -> Self {
+        let mut mesh = Self::new(count, 3);
+        let machines = |first: u8| (first..count).step_by(3).map(address).collect();
+        let pods = (0..count.min(6))
             .map(|it| (address(it), Ipv4Addr::new(10, 244, it, 2)))
             .collect();
         for agent in &mut mesh.agents {
@@ -187,6 +191,29 @@ fn a_fault_of_all_paths_changes_nothing_when_it_starts_or_ends() {
             mesh.faults.clear();
             mesh.always(200, Mesh::is_unchanged);
         }
+    }
+}
+
+#[test]
+fn an_hour_of_light_loss_on_all_paths_changes_nothing() {
+    for seed in 4..9 {
+        let mut mesh = Mesh::measured_machines(3, seed);
+        mesh.degrade(loss(2), |_, _| true);
+        assert!(!mesh.within(36_000, |it| !it.is_unchanged()), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_degraded_provider_is_avoided_despite_light_loss_on_the_other_paths() {
+    for seed in SEEDS {
+        let mut mesh = Mesh::measured(seed);
+        mesh.degrade(loss(1), |_, _| true);
+        mesh.run(600);
+        mesh.degrade(loss(30), crosses_a);
+        assert!(
+            mesh.within(120, |it| it.all_avoid(&[0, 3, 6])),
+            "seed {seed}"
+        );
     }
 }
 
