@@ -131,15 +131,15 @@ impl Witness {
         })
     }
 
-    /// Whether the paths to a provider are clearly better than a degraded path with this symptom and these replies.
+    /// Whether the paths to a provider are clearly better than a degraded path with this current symptom and these replies.
     fn is_clearly_better(
         &self,
         evidence: &Evidence<'_>,
         provider: &str,
-        (symptom, replies): (Symptom, Replies),
+        (symptom, replies): (Option<Symptom>, Replies),
         candidate: Option<Ipv4Addr>,
     ) -> bool {
-        let max_loss = if symptom == Symptom::Loss {
+        let max_loss = if symptom == Some(Symptom::Loss) {
             (replies.gaps - CHANCE_GAPS).max(0.0) / replies.count.max(1.0) / MIN_LOSS_RATIO
         } else {
             HEALTHY_LOSS.max(replies.loss() / MIN_LOSS_RATIO)
@@ -158,7 +158,7 @@ impl Witness {
             if is_new && !suspicion.is_active(now) {
                 continue;
             }
-            self.obstacle = self.obstacle_to_avoiding(evidence, name, suspicion.symptom, is_new);
+            self.obstacle = self.obstacle_to_avoiding(evidence, name, is_new);
             if self.obstacle.is_some()
                 || (is_new && !suspicion.is_confirmed(now, CONFIRMATION_TICKS))
             {
@@ -184,14 +184,16 @@ impl Witness {
         &self,
         evidence: &Evidence<'_>,
         provider: &str,
-        symptom: Symptom,
         is_new: bool,
     ) -> Option<Obstacle> {
         let (settings, machines) = (
             &evidence.settings.degradation,
             evidence.settings.machines_at(provider),
         );
-        let degraded = (symptom, evidence.replies_from(provider));
+        let degraded = (
+            evidence.provider_symptom(provider),
+            evidence.replies_from(provider),
+        );
         let is_unhealthy = |other| {
             self.ballot.link_to(other) == LinkHealth::Unhealthy
                 || (is_new && !self.is_clearly_better(evidence, other, degraded, None))
@@ -262,10 +264,8 @@ impl Witness {
             {
                 continue;
             }
-            let degraded = (
-                suspicion.symptom,
-                evidence.machines[address].quality.recent(),
-            );
+            let machine = &evidence.machines[address];
+            let degraded = (evidence.machine_symptom(machine), machine.quality.recent());
             let avoided_by_manifest = &evidence.settings.degradation.avoided;
             let pod_share = evidence.remaining_pod_share(|it| {
                 it == *address || is_avoided(it) || avoided_by_manifest.contains(&it)

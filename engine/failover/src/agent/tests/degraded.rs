@@ -218,6 +218,21 @@ fn a_degraded_provider_is_avoided_despite_light_loss_on_the_other_paths() {
 }
 
 #[test]
+fn a_provider_that_stays_slow_after_loss_on_all_paths_is_avoided() {
+    for seed in SEEDS {
+        let mut mesh = Mesh::measured(seed);
+        mesh.degrade(loss(15), |_, _| true);
+        mesh.run(200);
+        mesh.faults.clear();
+        mesh.degrade(SLOW, crosses_a);
+        assert!(
+            mesh.within(1_200, |it| it.all_avoid(&[0, 3, 6])),
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
 fn a_policy_that_blocks_all_pings_to_pods_changes_nothing() {
     for seed in SEEDS {
         let mut mesh = Mesh::measured(seed);
