@@ -134,7 +134,7 @@ ENTRIES = [
     lab("clouds-private", "", 12, "A cluster of private nodes survives the loss of a provider or a jump node", arguments="private",
         variables=INIT_RELEASE, selection="private", code=CLOUDS),
     lab("vendors", "", 12, "A cluster works at the simulated Exoscale, OCI, Verda and CloudRift", variables=INIT_RELEASE, code=CLOUDS),
-    lab("conformance", "", 180, "Kubernetes' own end-to-end tests pass", variables=INIT_RELEASE, code=CLOUDS),
+    lab("conformance", "", 85, "Kubernetes' own end-to-end tests pass", variables=INIT_RELEASE, code=CLOUDS),
     lab("tutorial", "", 10, "The tutorial's commands work", selection="full fast", code=(*CLOUDS, *PLANNING)),
     lab("tutorial-short", "", 5, "The tutorial's short path works", arguments="short", selection="short fast",
         code=(*CLOUDS, *PLANNING)),
