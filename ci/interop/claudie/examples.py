@@ -42,6 +42,9 @@ class Example:
     def vendor(self, provider: str) -> str:
         return next(it["providerType"] for it in self.spec["providers"] if it["name"] == provider)
 
+    def vendors(self) -> set[str]:
+        return {it["providerType"] for it in self.spec.get("providers") or []}
+
     def balancers(self) -> list[Json]:
         return [it for it in listed(self.spec, "loadBalancers", "clusters") if it["targetedK8s"] == self.cluster["name"]]
 

@@ -23,6 +23,8 @@ LABEL_VALUE = re.compile(r"([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
 KUBEADM = "kubeadm needs a real machine"
 # The kinds of resources that are complete without kubeadm.
 BEFORE_KUBEADM = {"network", "firewall", "machine", "host", "peer", "load-balancer", "record-set", "api-proxy"}
+# Claudie's provider types for which Quorate has no adapter.
+UNSUPPORTED_VENDORS = {"vastai"}
 
 
 class Failure(Exception):
@@ -66,6 +68,9 @@ class Trial:
         if example.invalid:
             self.command("check", INPUT, code=1, says="error[")
             return "invalid", example.invalid
+        if vendor := min(example.vendors() & UNSUPPORTED_VENDORS, default=None):
+            self.command("apply", INPUT, "--yes", code=1, says=f"error[unknown-word]: `{vendor}`")
+            return "unsupported", f"Quorate refuses the provider type {vendor}"
         with ExitStack() as stack:
             self.start_clouds(stack)
             if "ovh" in example.dns_vendors():
@@ -83,7 +88,7 @@ class Trial:
 
     def start_clouds(self, stack: ExitStack) -> None:
         example = self.example
-        vendors = {it["providerType"] for it in example.spec.get("providers") or []}
+        vendors = example.vendors()
         for vendor in sorted(vendors):
             self.clouds[vendor] = Cloud(self.quorate, vendor, example, stack)
             self.environment |= self.clouds[vendor].endpoints()
