@@ -148,7 +148,7 @@ bad_path_relayed() {
   check "path-to-b: no provider is avoided" judged / '.addresses == [3] and .providers == "abc"'
 }
 
-# The lab's DNS health check has a timeout of 500 ms, which its request to an API server often exceeds under loss.
+# The lab's DNS health check has a timeout of 1 s, which its request to an API server can exceed under loss.
 loss_everywhere_ignored() {
   check "DNS health checks have the default timeout and threshold" manifest_applied "${SAME_PROVIDER[@]}" DNS_CHECK='interval: 2s' \
     && check "15% loss everywhere changes nothing" changes_nothing loss_everywhere

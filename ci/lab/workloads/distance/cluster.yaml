@@ -30,7 +30,7 @@ spec:
         - { name: api, kind: api, port: 6443 }
         - { name: web, kind: ingress, port: 80, targetPort: 30080 }
   # A simulated DNS query takes 20 ms, but the lab's name server is local. So trials for latency use an address.
-  @DNS@dns: [{ provider: names, zone: qlab.test, hostname: www, loadBalancer: edge, ttl: 2s, healthCheck: { interval: 1s, threshold: 2, timeout: 500ms } }]
+  @DNS@dns: [{ provider: names, zone: qlab.test, hostname: www, loadBalancer: edge, ttl: 2s, healthCheck: { interval: 1s, threshold: 2, timeout: 1s } }]
   workloads:
     - name: web
       replicas: 3
