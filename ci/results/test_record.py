@@ -49,6 +49,12 @@ class Recording(unittest.TestCase):
         record = self.lane(script, 0, LAB_ARCHIVES=str(self.directory.resolve()))[""]
         self.assertEqual(record.figures, ["$LAB_ARCHIVES/a b"])
 
+    def test_a_failed_check_omits_the_paths_that_its_user_has_chosen(self) -> None:
+        paths = {"QUORATE": "/opt/q/quorate", "EARLIER": "/opt/q/quorate-old", "CLAUDIE": "/srv/claudie/", "HOME": "/srv"}
+        script = 'fail() { note="$QUORATE $EARLIER ${CLAUDIE}docs $HOME/.ssh /var/srv/a"; false; }; check a fail; summary'
+        record = self.lane(script, 1, **paths)[""]
+        self.assertEqual(record.checks[0].note, "$QUORATE $EARLIER $CLAUDIE/docs $HOME/.ssh /var/srv/a")
+
     def test_an_early_end_is_a_failure(self) -> None:
         self.assertEqual(self.verdicts("check a true; kill -KILL $$", 137), {"": "failed"})
 
