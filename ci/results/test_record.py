@@ -45,9 +45,9 @@ class Recording(unittest.TestCase):
         self.assertEqual([(check.name, check.note) for check in record.checks], [("a: b", "12 ms")])
 
     def test_a_record_omits_the_paths_of_the_repository_and_the_release_files(self) -> None:
-        script = 'check a true; record_figures "$LAB_ARCHIVES/a $PWD/b"; summary'
+        script = 'check a true; record_figures "$LAB_ARCHIVES/a $PWD/b $PWD: c"; summary'
         record = self.lane(script, 0, LAB_ARCHIVES=str(self.directory.resolve()))[""]
-        self.assertEqual(record.figures, ["$LAB_ARCHIVES/a b"])
+        self.assertEqual(record.figures, ["$LAB_ARCHIVES/a b .: c"])
 
     def test_a_failed_check_omits_the_paths_that_its_user_has_chosen(self) -> None:
         paths = {"QUORATE": "/opt/q/quorate", "EARLIER": "/opt/q/quorate-old", "CLAUDIE": "/srv/claudie/", "HOME": "/srv"}
