@@ -43,11 +43,18 @@ status_says() { { "$QUORATE" status "$LAB/machines.yaml" --state "$STATE" --no-m
 
 own_server_full() { burst_deployed rush 2 burst && rolled_out rush && pods_at rush "2 own" && burst_sizes; }
 
-# The service logs a workload once, possibly before all its pods are pending. Only `status` has the current number.
+misspelt_pods_unschedulable() {
+  [ "$(admin get pods --namespace default --selector app.kubernetes.io/name=misspelt \
+    --output 'jsonpath={.items[*].status.conditions[*].reason}')" = "Unschedulable Unschedulable Unschedulable" ]
+}
+
+# The service logs a workload only once, so it is suspended until all three pods are unschedulable.
 misspelt_pod_named() {
-  burst_deployed misspelt 3 brust || return 1
-  within 60 grep -E "no node pool can scale up for [1-3] pods? of default/misspelt" "$LAB/burst.log" \
-    && within 30 status_says "no node pool can scale up for 3 pods of default/misspelt" \
+  local code=0
+  kill -STOP "$BURST_SERVICE" || return 1
+  burst_deployed misspelt 3 brust && within 30 misspelt_pods_unschedulable || code=1
+  kill -CONT "$BURST_SERVICE" && [ "$code" = 0 ] || return 1
+  within 60 grep -F "no node pool can scale up for 3 pods of default/misspelt" "$LAB/burst.log" \
     && status_says "a new node of cloud is excluded by its node selector" && burst_sizes
 }
 
