@@ -3,12 +3,10 @@
 
 use super::input::{Evaluator, Loss};
 use super::outcome::LossOutcome;
+use super::scheduling::LONGEST_BACKOFF;
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeState};
 use std::collections::BTreeSet;
-
-/// The default of the scheduler's `podMaxBackoffSeconds`.
-const LONGEST_BACKOFF: Span = Span::from_secs(10);
 
 impl Evaluator {
     /// Binds the pods that fit as soon as the lost nodes are tainted or deleted.

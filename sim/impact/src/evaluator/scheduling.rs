@@ -7,6 +7,9 @@ use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, Protection};
 use std::collections::BTreeMap;
 
+/// The default of the scheduler's `podMaxBackoffSeconds`.
+pub(super) const LONGEST_BACKOFF: Span = Span::from_secs(10);
+
 impl Evaluator {
     pub(super) fn schedule(
         &self,
@@ -54,11 +57,11 @@ impl Evaluator {
                 return false;
             }
             if cluster.state(*node) == NodeState::Present {
-                outcome.start(
-                    *pod,
-                    behavior,
-                    termination_times.get(node).copied().unwrap_or(Span::ZERO),
-                );
+                // A preemptor's first scheduling attempt fails, so it may be in backoff when its victims are gone.
+                let wait = termination_times
+                    .get(node)
+                    .map_or(Span::ZERO, |it| *it + LONGEST_BACKOFF);
+                outcome.start(*pod, behavior, wait);
             } else {
                 let why = "its tolerations let the scheduler choose a lost node";
                 outcome.worsen(

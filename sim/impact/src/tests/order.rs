@@ -71,6 +71,21 @@ fn pod_does_not_wait_for_the_webhook_that_it_preempts() {
         &found,
         "zone-a",
         DoesNotSurvive,
-        "web/web loses its only pod and recovers after 7m05s",
+        "web/web loses its only pod and recovers after 7m15s",
     );
+}
+
+/// A real scheduler bound such pods up to 6.5 s after their victims were gone.
+#[test]
+fn preemptor_waits_for_its_victim_and_for_the_longest_backoff() {
+    let node_seconds = |victim_cores| {
+        let mut victim = cpu(victim_cores, 0);
+        victim["terminationGracePeriodSeconds"] = 6.into();
+        let found = cluster(&[pod("low", "b1", victim), pod("web", "a1", cpu(3, 9))]);
+        let loss = found.losses.iter().find(|it| it.name == "zone-a").unwrap();
+        let web = loss.hits.iter().find(|it| it.subject.ends_with("web/web"));
+        web.unwrap().phases.unwrap().node_seconds
+    };
+    assert_eq!(node_seconds(1), 0);
+    assert_eq!(node_seconds(2), 6 + 10);
 }
