@@ -86,7 +86,8 @@ def run_lines(entry: Entry, records: list[Record]) -> Iterator[str]:
     # Each record also has the checks that its run made outside of steps.
     checks = dict.fromkeys((check.verdict, check.name, check.note) for record in records for check in record.checks)
     items = [f"**Failed:** {escaped(name)}{': ' * bool(note)}{escaped(note)}" for verdict, name, note in checks if verdict == "failed"]
-    items = items or list(dict.fromkeys(f"**Failed:** {record.reason}" for record in records if record.reason))
+    items += dict.fromkeys(f"**Failed:** {record.reason}" for record in records
+                           if record.reason and not any(check.verdict == "failed" for check in record.checks))
     items += [f"{escaped(name)}: {escaped(note)}" for verdict, name, note in checks
               if verdict == "passed" and note and re.search(entry.key_checks, name)]
     if len(items) > MOST_NOTES:

@@ -52,6 +52,11 @@ class Verdicts(unittest.TestCase):
         self.assertNotIn("silent", page)
         self.assertIn("| cluster-degraded |", page.partition("## Not tested")[2])
 
+    def test_the_page_shows_an_interruption_after_a_failed_check(self) -> None:
+        failed = replace(result("baseline", "failed"), checks=[Check("a", "failed")], reason="The check “a” failed.")
+        interrupted = replace(result("locality", "failed"), command=failed.command, reason="The run ended early.")
+        self.assertIn("- **Failed:** a\n- **Failed:** The run ended early.\n", render([failed, interrupted]) + "\n")
+
 
 class Choice(unittest.TestCase):
     def test_only_exercised_code_makes_a_lane_due(self) -> None:
