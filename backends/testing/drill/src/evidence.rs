@@ -2,6 +2,7 @@
 
 use crate::clients::{DrillPopulation, DrillRequest, DrillRequestKind};
 use crate::observer::DrillObservations;
+use crate::targets::DrillTargets;
 use quorate_chaos::outcome::{ExpectationOutcome, OutcomeKind, RunOutcome, Verdict};
 use quorate_chaos::run::{
     ClientEvidence, InjectedFault, RunEvidence, RunFacts, SkippedFault, check, conclude, validity,
@@ -45,6 +46,23 @@ pub(crate) struct DrillRecord {
 }
 
 impl DrillRecord {
+    /// Turns the periods in which etcd only failed to respond to this host into notes. As time without a leader, they
+    /// would be reported as elections, and would excuse failed requests.
+    pub(crate) fn note_unresponsive_etcd(&mut self, scenario: &Scenario, targets: &DrillTargets) {
+        let may_affect_etcd = |injected: &&InjectedFault| {
+            targets.may_affect_etcd(&scenario.phases[injected.phase].faults[injected.fault])
+        };
+        let injected = self.evidence.injected.iter();
+        let etcd_faults: Vec<_> = injected.filter(may_affect_etcd).collect();
+        for (from, to) in self.observations.remove_unresponsive_periods(&etcd_faults) {
+            let text = format!(
+                "members did not respond for {} ms, but kept their leader",
+                to.since(from).as_ms()
+            );
+            self.notes.push(note(from, TimelineTrack::Etcd, text));
+        }
+    }
+
     pub(crate) fn conclude(mut self, scenario: &Scenario) -> DrillOutcome {
         self.evidence.clients = self.clients();
         self.evidence.lost_writes = self.lost_writes.unwrap_or(0);

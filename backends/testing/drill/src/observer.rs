@@ -5,6 +5,7 @@
 
 use crate::clients::DrillClock;
 use crate::targets::DrillTargets;
+use quorate_chaos::run::InjectedFault;
 use quorate_chaos::scenario::Scenario;
 use quorate_manifest::manifest::{Role, Workload};
 use quorate_manifest::quorum::quorum;
@@ -31,6 +32,9 @@ const NODE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A member's responses are ignored once they are older than this.
 const RESPONSE_LIFETIME: Span = Span::from_secs(1);
+
+/// How long after the end of a fault the loss of the leader can still become visible.
+const FAULT_MARGIN: Span = Span::from_secs(5);
 
 /// The status that an etcd member reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,6 +79,10 @@ pub struct DrillObservations {
     unreachable: Vec<ResourceId>,
     /// The member ID and the Raft term of the last leader.
     last_leader_term: Option<(u64, u64)>,
+    /// The index in `leader` of the current period without a leader, while missing responses are its only cause.
+    unresponsive_since: Option<usize>,
+    /// The indexes of all such periods after which the same leader continued in the same term.
+    unresponsive_periods: Vec<usize>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -167,6 +175,29 @@ impl DrillObservations {
         }
     }
 
+    /// Removes the periods without a leader in which members only failed to respond to this host, and returns them.
+    ///
+    /// A leader that steps down can be elected again only in a later term, so an unchanged term proves that it did not.
+    /// A period near one of `etcd_faults` stays: a frozen leader keeps its term too, but commits nothing.
+    pub(crate) fn remove_unresponsive_periods(
+        &mut self,
+        etcd_faults: &[&InjectedFault],
+    ) -> Vec<(Time, Time)> {
+        let mut removed = Vec::new();
+        self.unresponsive_since = None;
+        while let Some(index) = self.unresponsive_periods.pop() {
+            let (from, to) = (self.leader[index].0, self.leader[index + 1].0);
+            let is_near_fault = etcd_faults
+                .iter()
+                .any(|fault| fault.from <= to && from <= fault.to + FAULT_MARGIN);
+            if !is_near_fault {
+                self.leader.drain(index..=index + 1);
+                removed.push((from, to));
+            }
+        }
+        removed
+    }
+
     fn update(&mut self, at: Time, targets: &DrillTargets) {
         let responses: BTreeMap<&ResourceId, ObservedMember> = self
             .members
@@ -190,13 +221,25 @@ impl DrillObservations {
             .as_ref()
             .and_then(|(machine, _)| targets.get(machine));
         let label = label.map(|member| member.label.clone());
+        let all_follow_last_leader = responses
+            .values()
+            .all(|status| Some((status.leader, status.term)) == self.last_leader_term);
+        let had_leader = self.leader.last().is_some_and(|(_, it)| it.is_some());
+        if !all_follow_last_leader {
+            self.unresponsive_since = None;
+        } else if label.is_some() {
+            let ended = self.unresponsive_since.take();
+            self.unresponsive_periods.extend(ended);
+        } else if had_leader {
+            self.unresponsive_since = Some(self.leader.len());
+        }
         if let Some((_, status)) = leader {
             let current = (status.id, status.term);
             if self.last_leader_term.is_some_and(|last| last != current) {
                 self.elections.push(at);
                 // An election can start and finish between two responses. Such an election still had a period without a
                 // leader.
-                if self.leader.last().is_some_and(|(_, it)| it.is_some()) {
+                if had_leader {
                     self.leader.push((at, None));
                 }
             }
@@ -250,18 +293,8 @@ pub async fn observe<E: ClusterObserver>(
     clock: DrillClock,
     observations: &SharedObservations,
 ) {
-    let spares_members = |target| {
-        let matched = targets.matching(target);
-        !matched.is_empty()
-            && matched
-                .iter()
-                .all(|it| !it.roles.contains(&Role::ControlPlane))
-    };
-    let no_member_targeted = scenario
-        .phases
-        .iter()
-        .flat_map(|it| &it.faults)
-        .all(|it| it.target.as_ref().is_some_and(spares_members));
+    let mut faults = scenario.phases.iter().flat_map(|phase| &phase.faults);
+    let no_member_targeted = !faults.any(|fault| targets.may_affect_etcd(fault));
     let mut tasks = JoinSet::new();
     for member in targets.with_role(Role::ControlPlane) {
         let (observer, targets, observations) = (

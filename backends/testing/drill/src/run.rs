@@ -98,7 +98,7 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
         let refusals = self.sender.refusals().into_iter();
         let refusals = refusals.map(|(at, text)| (clock.at(at), text)).collect();
         let observations = observations.lock().clone();
-        let record = DrillRecord {
+        let mut record = DrillRecord {
             seed: self.seed,
             parameters: self.parameters.clone(),
             populations: Arc::clone(&self.populations),
@@ -108,6 +108,7 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
             lost_writes: lost_writes.await,
             ..runner.record
         };
+        record.note_unresponsive_etcd(&self.scenario, &self.targets);
         record.conclude(&self.scenario)
     }
 

@@ -7,7 +7,7 @@ use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::Topology;
 use quorate_state::Inventory;
-use quorate_world::fault::{FaultTarget, TargetCandidate};
+use quorate_world::fault::{Fault, FaultTarget, TargetCandidate};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -126,6 +126,15 @@ impl DrillTargets {
             })
         };
         self.machines.iter().filter(matches).collect()
+    }
+
+    /// Returns false if a fault is known to target only machines without an etcd member.
+    pub(crate) fn may_affect_etcd(&self, fault: &Fault) -> bool {
+        fault.target.as_ref().is_none_or(|target| {
+            let matched = self.matching(target);
+            let has_member = |machine: &&DrillMachine| machine.roles.contains(&Role::ControlPlane);
+            matched.is_empty() || matched.iter().any(has_member)
+        })
     }
 
     /// Returns the machines that a target selects, ordered by ID.

@@ -77,6 +77,48 @@ fn responses_older_than_their_lifetime_do_not_count() {
 }
 
 #[test]
+fn a_period_without_a_leader_stays_unless_missing_responses_explain_it() {
+    let targets = targets();
+    let mut observations = DrillObservations::default();
+    let mut record = |ms, responses: [Option<(u64, u64)>; 3]| {
+        for ((letter, id), response) in [('a', 1), ('b', 2), ('c', 3)].into_iter().zip(responses) {
+            let response = response.and_then(|(leader, term)| status(id, leader, term));
+            observations.record_member(at(ms), &machine(letter), response, &targets);
+        }
+    };
+    let (first_term, second_term) = (Some((1, 4)), Some((1, 5)));
+    record(0, [first_term; 3]);
+    // Only the leader does not respond.
+    record(1_000, [None, first_term, first_term]);
+    record(2_000, [first_term; 3]);
+    // A follower reports that it has lost the leader.
+    record(3_000, [None; 3]);
+    record(3_500, [None, Some((0, 4)), None]);
+    record(4_000, [first_term; 3]);
+    // No member responds.
+    record(5_000, [None; 3]);
+    record(6_000, [first_term; 3]);
+    // The same member is elected again.
+    record(7_000, [None; 3]);
+    record(8_000, [second_term; 3]);
+    // The drill ends before a member responds again.
+    record(9_000, [None; 3]);
+    let removed = observations.remove_unresponsive_periods(&[]);
+    assert_eq!(removed, [(at(5_000), at(6_000)), (at(1_000), at(2_000))]);
+    let history = observations.leader.iter();
+    let history: Vec<_> = history.map(|(at, it)| (*at, it.is_some())).collect();
+    let expected = [
+        (at(0), true),
+        (at(3_000), false),
+        (at(4_000), true),
+        (at(7_000), false),
+        (at(8_000), true),
+        (at(9_000), false),
+    ];
+    assert_eq!(history, expected);
+}
+
+#[test]
 fn record_nodes_records_changes_only() {
     let targets = targets();
     let mut observations = DrillObservations::default();

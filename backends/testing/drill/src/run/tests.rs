@@ -12,6 +12,7 @@ use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::results::{ChaosCampaign, ScenarioRuns, headline};
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -28,6 +29,8 @@ struct FakeDrillCluster {
     /// When the leader stopped.
     leader_stopped: Mutex<Option<Instant>>,
     down: Arc<AtomicBool>,
+    /// The period in which requests fail and no member responds to the observer, although etcd keeps its leader.
+    overloaded: Option<Range<Instant>>,
 }
 
 impl FaultInjector for FakeDrillCluster {
@@ -59,6 +62,13 @@ impl FaultInjector for FakeDrillCluster {
 
 impl ClusterObserver for FakeDrillCluster {
     async fn member(&self, machine: &ResourceId) -> Option<ObservedMember> {
+        if let Some(period) = &self.overloaded {
+            let is_overloaded = period.contains(&now());
+            self.down.store(is_overloaded, Ordering::Relaxed);
+            if is_overloaded {
+                return None;
+            }
+        }
         let name = machine.as_str().replace('/', "-");
         if self.off.lock().unwrap().contains(&name) {
             return None;
@@ -110,8 +120,15 @@ fn scenario(faults: &str) -> Scenario {
 }
 
 async fn run_scenario(scenario: Scenario) -> (DrillOutcome, Arc<FakeDrillCluster>) {
+    run_on_cluster(scenario, FakeDrillCluster::default()).await
+}
+
+async fn run_on_cluster(
+    scenario: Scenario,
+    cluster: FakeDrillCluster,
+) -> (DrillOutcome, Arc<FakeDrillCluster>) {
     let dir = tempfile::tempdir().unwrap();
-    let cluster = Arc::new(FakeDrillCluster::default());
+    let cluster = Arc::new(cluster);
     let workloads = r#"[{"name":"web"},{"name":"absent"}]"#;
     let drill = DrillRun {
         scenario,
@@ -178,6 +195,42 @@ async fn drill_measures_a_power_cut_of_the_leader() {
         assert_eq!(verdict(run, name), expected, "{name}");
     }
     assert_eq!(run.verdict, Verdict::FailSlo);
+}
+
+/// Cuts the power of a machine. During that fault, the cluster is overloaded for one second.
+async fn run_with_overload(machine: &str) -> RunOutcome {
+    let fault = format!(r#"{{"do":"node.kill","where":{{"name":"{machine}"}},"for":"2500ms"}}"#);
+    let mut scenario = scenario(&fault);
+    let expect = r#"[{"measure":"leaderless","atMost":"500ms"},
+        {"measure":"failed-outside-elections","of":"p","atMost":0}]"#;
+    scenario.expect = serde_json::from_str(expect).unwrap();
+    let after = |ms| now() + Duration::from_millis(ms);
+    let cluster = FakeDrillCluster {
+        overloaded: Some(after(1_750)..after(2_750)),
+        ..FakeDrillCluster::default()
+    };
+    run_on_cluster(scenario, cluster).await.0.run
+}
+
+#[tokio::test(start_paused = true)]
+async fn unresponsive_members_are_not_an_election() {
+    let run = run_with_overload("w-a/1").await;
+    assert_eq!(verdict(&run, "outside elections"), Verdict::FailSlo);
+    assert_eq!(verdict(&run, "time without a leader"), Verdict::Pass);
+    assert_eq!(run.series.costs[0].election, None);
+    let expected = "members did not respond for 1000 ms, but kept their leader";
+    let is_noted = run.notes.iter().any(|note| note.text.contains(expected));
+    assert!(is_noted, "{:?}", run.notes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unresponsive_members_have_no_leader_during_a_control_plane_fault() {
+    let run = run_with_overload("cp-c/1").await;
+    assert_eq!(
+        verdict(&run, "time without a leader"),
+        Verdict::FailLiveness
+    );
+    assert_eq!(verdict(&run, "outside elections"), Verdict::Pass);
 }
 
 #[tokio::test(start_paused = true)]
