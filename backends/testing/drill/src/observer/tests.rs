@@ -119,6 +119,34 @@ fn a_period_without_a_leader_stays_unless_missing_responses_explain_it() {
 }
 
 #[test]
+fn an_unresponsive_period_stays_during_and_shortly_after_an_etcd_fault() {
+    let targets = targets();
+    let mut observations = DrillObservations::default();
+    for (ms, responds) in [(0, true), (10_000, false), (11_000, true)] {
+        for (letter, id) in [('a', 1), ('b', 2), ('c', 3)] {
+            let response = status(id, 1, 4).filter(|_| responds);
+            observations.record_member(at(ms), &machine(letter), response, &targets);
+        }
+    }
+    for (from, to, stays) in [
+        (1_000, 4_999, false),
+        (5_000, 5_000, true),
+        (11_000, 20_000, true),
+        (11_001, 20_000, false),
+    ] {
+        let fault = InjectedFault {
+            phase: 0,
+            fault: 0,
+            label: String::new(),
+            from: at(from),
+            to: at(to),
+        };
+        let removed = observations.clone().remove_unresponsive_periods(&[&fault]);
+        assert_eq!(removed.is_empty(), stays, "fault from {from} to {to} ms");
+    }
+}
+
+#[test]
 fn record_nodes_records_changes_only() {
     let targets = targets();
     let mut observations = DrillObservations::default();
