@@ -2,6 +2,7 @@
 
 use crate::resource::{AddonSpec, ResourceSpec};
 use quorate_manifest::manifest::Addon;
+use quorate_manifest::time::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -76,6 +77,12 @@ pub struct ChartPreview {
     pub recreates: Vec<String>,
     /// Why the chart must not be applied.
     pub refusal: Option<String>,
+}
+
+impl ChartPreview {
+    /// The timeout of the dry runs, which run in parallel during an observation. Repairs wait for the observation, so a
+    /// slow chart repository must not delay it for long.
+    pub const TIMEOUT: Span = Span::from_secs(20);
 }
 
 impl AddonsView {

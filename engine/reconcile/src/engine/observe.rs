@@ -14,7 +14,8 @@ use crate::seam::{Effect, EngineExit};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{
-    AdapterId, ApiError, ErrorClass, MachineState, PodsView, ProviderResource, Reply, Verb,
+    AdapterId, ApiError, ChartPreview, ErrorClass, MachineState, PodsView, ProviderResource, Reply,
+    Verb,
 };
 use quorate_model::jump_nodes::{is_in_private_pool, is_private};
 use quorate_model::mesh::MachineAddresses;
@@ -87,8 +88,13 @@ impl Engine {
             let target = if needs_pods { PodsView::TARGET } else { "etcd" };
             let id = ResourceId::new(format!("{name}/{target}"));
             let extra_machines = self.journal.prepared.len().saturating_sub(SMALL_CLUSTER);
+            let mut deadline = RESPONSE_TIMEOUT + TIME_FOR_PODS.times(extra_machines as u64);
+            // The response includes the dry runs of changed charts. A slow one must not make the cluster unreachable.
+            if manifest.spec.addons.iter().any(|it| it.chart.is_some()) {
+                deadline += ChartPreview::TIMEOUT;
+            }
             steps.push(Step {
-                deadline: RESPONSE_TIMEOUT + TIME_FOR_PODS.times(extra_machines as u64),
+                deadline,
                 ..read_step(Verb::Read, AdapterId::Cluster, id, Kind::EtcdMember)
             });
         }

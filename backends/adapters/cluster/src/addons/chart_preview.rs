@@ -8,6 +8,7 @@ use super::helm_history::{ReleaseHistory, Revision, last_revision};
 use super::rollout::RolloutContent;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
+use crate::node::duration;
 use futures_util::future::join_all;
 use kube::Client;
 use quorate_hosts::JobRunner;
@@ -17,11 +18,7 @@ use quorate_model::call::{AddonsView, ApiError, ChartPreview, ErrorClass};
 use quorate_model::graph::is_legacy_fingerprint;
 use quorate_model::resource::{AddonSpec, ResourceSpec};
 use std::sync::{Arc, PoisonError};
-use std::time::Duration;
 use tokio::time::timeout;
-
-/// The timeout of a dry run. Repairs wait for the observation, so a slow chart repository must not delay it for long.
-const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Returns the markers of all add-ons, with the releases and previews of the manifest's charts.
@@ -152,7 +149,7 @@ impl<R: JobRunner> ClusterAccess<R> {
                 RenderedChart::dry_run(&helm, history).await
             }
         };
-        let chart = timeout(DRY_RUN_TIMEOUT, rendering)
+        let chart = timeout(duration(ChartPreview::TIMEOUT), rendering)
             .await
             .ok()
             .and_then(Result::ok)

@@ -118,6 +118,27 @@ impl AddonWorld {
 }
 
 #[test]
+fn observation_has_time_for_the_dry_run_of_a_chart() {
+    let cluster_deadline = |manifest| {
+        let mut engine = Engine::new(task(Arc::new(manifest), Mode::Observe), &[]);
+        engine.journal = reconstruct_journal(&built(&Arc::new(with_addons())));
+        let effects = handle(&mut engine, Time::ZERO, Event::Start);
+        effects.into_iter().find_map(|effect| match effect {
+            Effect::Call { call, deadline, .. } if call.adapter == AdapterId::Cluster => {
+                Some(deadline.since(Time::ZERO).as_secs())
+            }
+            _ => None,
+        })
+    };
+    assert_eq!(cluster_deadline(with_addons()), Some(15));
+    let mut with_chart = with_addons();
+    let chart = serde_json::json!({"name": "db", "chart": {"path": "db"}});
+    let chart = serde_json::from_value(chart).unwrap();
+    with_chart.spec.addons.push(chart);
+    assert_eq!(cluster_deadline(with_chart), Some(15 + 20));
+}
+
+#[test]
 fn apply_waits_for_a_slow_addon() {
     for class in [ErrorClass::Busy, ErrorClass::Retryable, ErrorClass::Unknown] {
         let mut world = AddonWorld::new(Mode::Apply, class);
